@@ -143,6 +143,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var study = parsed.GetValue(_study)!;
         Open(parsed).DecideJob(study, job, isApproved, reason);
+        if (isApproved)
+            Warn(Open(parsed).Review(study));
         var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
         terminal.Answer(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
             $"Job {job} of study {study} is {verdict}.");
@@ -152,9 +154,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var approval = review.Study.Approval!;
         var name = review.Plan.Name;
-        var warnings = review.ListWarnings().Select(ApprovalPage.Clean).ToList();
-        foreach (var warning in warnings)
-            terminal.ProgressText.WriteLine($"warning: {warning}");
+        var warnings = Warn(review);
         var waiting = ListWaiting(review);
         terminal.Notes(waiting.Select(job => $"The unplanned job {job} still waits. To approve it, add --job {job}."));
         var text = review.Candidate is { } taken
@@ -172,6 +172,14 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             Warnings = warnings,
         };
         terminal.Answer(parsed.GetValue(json), document, text);
+    }
+
+    private List<string> Warn(StudyReview review)
+    {
+        var warnings = review.ListWarnings().Select(ApprovalPage.Clean).ToList();
+        foreach (var warning in warnings)
+            terminal.ProgressText.WriteLine($"warning: {warning}");
+        return warnings;
     }
 
     private static List<string> ListWaiting(StudyReview review) => [.. review.Waiting.Select(job => review.Read(job).Plan.ShortName)];

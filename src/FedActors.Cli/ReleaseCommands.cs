@@ -18,7 +18,7 @@ internal static class ReleaseCommands
         var config = Required("--config", "NODE.conf", "The hospital's node file.");
         var study = Optional<string?>("--study", "NAME", "Only the entries of this study.");
         var job = Optional<string?>("--job", "NAME", "Only the entries of this job.");
-        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries into this file, one in each row.");
+        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries into this new file, one in each row.");
         var link = Optional<string?>("--link", "HASH",
             "Checks that the record still has a link from an earlier list, or from a signed result.");
         var command = new CommandWithExample(
@@ -66,6 +66,7 @@ internal static class ReleaseCommands
 
     private static void WriteCsv(string path, ReleaseListing listing, Terminal terminal)
     {
+        DataCommands.RequireNew(path);
         try
         {
             using var file = new StreamWriter(path);

@@ -21,8 +21,8 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
     private ImmutableArray<ResultAnswer> Signed =>
         Evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
 
-    // The signed result names its hospitals. Anybody could remove one from the list of answers.
-    private ImmutableArray<string> Missing => Files.Result.Hospitals.RemoveRange(Name(Signed));
+    // Whoever forges a result also writes its list of hospitals, and its answers. But the researcher signed the study.
+    private ImmutableArray<string> Missing => [.. Study.Plan.Hospitals.Select(one => $"{one}").Except(Name(Signed))];
 
     /// <exception cref="FaultException">With exit code 6: the folder is not a confirmed result of this federation.
     /// </exception>
@@ -37,7 +37,11 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
             ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
         if (fault is not null)
             throw new FaultException(ExitCode.VerificationFailed, fault with { Where = where });
-        return new VerifiedResult(signatures, members.List, folder.Compare(signatures, SoftwareVersion.Text));
+        var files = folder.Compare(signatures, SoftwareVersion.Text);
+        if (ReadName(evidence.Claim.Job) is { } name && name != files.Result.Job)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignatureWrong,
+                $"The researcher signed the job '{name}', but the result is of another job.", where, "Do not use the result."));
+        return new VerifiedResult(signatures, members.List, files);
     }
 
     public object ToDocument() => new
@@ -63,7 +67,7 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
     {
         var issued = Members.Issued.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
         yield return Signed.Any(HasComputed)
-            ? "The result is verified."
+            ? $"The result is verified. Hospitals that computed it: {Signed.Count(HasComputed)} of {Study.Plan.Hospitals.Length}."
             : "The signatures are verified. They attest only participation, not the figures.";
         yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
         yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}";
@@ -87,6 +91,8 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
     private IEnumerable<string> ListLimits()
     {
         yield return "This does not prove that the hub added honestly. Hospitals cannot check the hub's sums.";
+        if (!Missing.IsEmpty)
+            yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
         if (!Signed.Any(HasComputed))
             yield return "The sums were plain, so only the hub computed the figures.";
         yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
@@ -95,6 +101,19 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
             string[] texts = [words.Title, words.Positive, words.Plural, words.Case, words.Attribution, words.Source];
             var quoted = texts.Where(text => text.Length > 0).Select(text => $"'{text}'");
             yield return $"Nobody signed these words of the report: {string.Join(", ", quoted)}.";
+        }
+    }
+
+    // Null if this version cannot read the job.
+    private static string? ReadName(SignedJob job)
+    {
+        try
+        {
+            return FederationJob.Parse(job.Text, "job").Name;
+        }
+        catch (FaultException)
+        {
+            return null;
         }
     }
 

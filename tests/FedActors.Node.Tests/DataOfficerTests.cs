@@ -48,6 +48,29 @@ public sealed class DataOfficerTests : IDisposable
         var review = Officer.Approve("trial");
 
         Assert.That((review.Study.Approval!.Patients, review.Candidate!.OptedOut), Is.EqualTo((98, 2)));
+        Assert.That(review.ListWarnings().Single(), Does.StartWith("1 of the 3 ids"));
+    }
+
+    [Test]
+    public void A_study_warns_of_later_opt_outs_until_it_is_renewed()
+    {
+        Officer.Approve("trial");
+        File.WriteAllText(In("opted-out.txt"), "p3\n");
+        Assert.That(Officer.Review("trial").ListWarnings().Single(), Does.Contain("study renew trial"));
+
+        Officer.Renew("trial", acceptsDifference: true);
+
+        Assert.That(Officer.Review("trial").ListWarnings(), Is.Empty);
+    }
+
+    [Test]
+    public void A_renewal_keeps_the_snapshot_if_most_patients_are_gone()
+    {
+        Officer.Approve("trial");
+        WritePatients(3);
+
+        Assert.That(() => Officer.Renew("trial"), Refused(FaultNumber.SnapshotsDiffer));
+        Assert.That(Officer.Review("trial").Study.Approval!.Patients, Is.EqualTo(100));
     }
 
     [Test]
@@ -86,9 +109,10 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [Test]
-    public void The_page_warns_of_an_earlier_study_with_other_hospitals()
+    public void The_page_warns_of_an_earlier_study_with_other_hospitals([Values] bool isApproved)
     {
-        Officer.Approve("trial");
+        if (isApproved)
+            Officer.Approve("trial");
         Receive("second", plan => plan with { Hospitals = plan.Hospitals.Add(new("rome")) });
 
         Assert.That(Officer.Review("second").ListWarnings().Single(), Does.Contain("reveal the totals of rome"));

@@ -3,6 +3,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;
 
@@ -51,7 +52,7 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
         _federation.WriteJob("older", "analysis = describe, where = \"x >= 5\"");
 
         Research($"job submit {In("older.conf")} --study trial");
-        Assert.That(() => $"{Decide("paris", "list")["studies"]![0]!["waitingJobs"]}", Does.Contain("older").After(60_000, 50));
+        Assert.That(() => $"{Decide("paris", "list")["studies"]![1]!["waitingJobs"]}", Does.Contain("older").After(60_000, 50));
         Decide("paris", "refuse trial --job older --reason Narrow.");
 
         var (exit, output, _) = Fedactors.RunHere("job", "watch", "older", "--identity", Office.Researcher);
@@ -101,6 +102,30 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
 
         Assert.That(Run(null, $"privacy new-population --config {NodeOf("paris")} --reason Closed."), Is.EqualTo("0"));
         Assert.That(Run(Office.Researcher, "job watch noisy"), Is.EqualTo("0"));
+    }
+
+    [Test]
+    public async Task Audit_4_a_hub_that_has_lost_its_journal_cannot_spend_the_budget_of_a_job_again()
+    {
+        const string Plain = "secure-sums-only = off";
+        foreach (var hospital in SmallFederation.Hospitals)
+            _federation.WritePolicy(hospital, "secure-aggregation-required = off");
+        await StartAsync($"{SmallFederation.PrivacySection}, {Plain}");
+        Propose("noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+        ApproveEverywhere();
+        var run = $"job run {In("noisy.conf")} --study trial --out {In("noisy")}";
+        Research(run);
+        var spent = _federation.LedgerOf("paris").Spent;
+        await _federation.StopAsync("hub");
+        SqliteConnection.ClearAllPools();
+        Directory.Delete(In("state"), recursive: true);
+
+        await _federation.StartHub("");
+        Research($"study propose {In("study.conf")}");
+        var (exit, _, error) = Fedactors.RunHere([.. run.Split(' '), "--identity", Office.Researcher]);
+
+        Assert.That(exit, Is.Not.Zero, error);
+        Assert.That(_federation.LedgerOf("paris").Spent, Is.EqualTo(spent));
     }
 
     private async Task<Node> StartAsync(string section = "")

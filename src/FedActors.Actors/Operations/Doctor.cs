@@ -354,6 +354,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         else
             Add(check, Health.Fail, "its snapshot is missing", FaultNumber.SnapshotLost,
                 "Restore the folder snapshots, or run 'fedactors study renew'.");
+        if (OptOutList.FindChange(plan, approval) is { } change)
+            Add(check, Health.Warn, change.What, change.Number, change.Fix);
     }
 
     private LoadedTrainer? CheckDatasets(NodePlan plan)

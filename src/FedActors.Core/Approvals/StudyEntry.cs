@@ -21,10 +21,12 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
     /// <summary>Null unless the last decision is an approval.</summary>
     public StudyEvent.StudyApproved? Approval => Decisions.LastOrDefault() as StudyEvent.StudyApproved;
 
+    public bool WasApproved => Decisions.Exists(decision => decision is StudyEvent.StudyApproved);
+
     public Verdict FindVerdict(DateTimeOffset now)
     {
         if (Decisions.LastOrDefault() is StudyEvent.StudyRefused)
-            return Decisions.OfType<StudyEvent.StudyApproved>().Any() ? Verdict.Withdrawn : Verdict.Refused;
+            return WasApproved ? Verdict.Withdrawn : Verdict.Refused;
         if (Plan.HasEnded(now))
             return Verdict.Ended;
         return Approval is null ? Verdict.Pending : Verdict.Approved;

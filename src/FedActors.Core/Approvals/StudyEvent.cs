@@ -24,6 +24,9 @@ public abstract record StudyEvent(DateTimeOffset At)
     {
         /// <summary>The warnings that the officer has accepted.</summary>
         public string Warnings { get; init; } = "";
+
+        /// <summary>Names the list of opt-outs that the snapshot follows; default if it was empty.</summary>
+        public Digest OptOuts { get; init; }
     }
 
     /// <summary>The officer refuses a study. If it was approved, the hospital withdraws from it.</summary>

@@ -17,6 +17,8 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
     public const int LongestStudy = 1 << 20;
 
     private const int LongestName = 40;
+    private const int MostColumns = 2000;
+    private const int MostPlanned = 100;
 
     // Sums of decimal budgets are not exact in binary. The ledger enforces the policy's limit without this.
     private const double Rounding = 1 + 1e-12;
@@ -77,9 +79,11 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
             yield return OutOfRange("people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
         if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
             yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
-        if (plan.Columns.IsEmpty)
-            yield return OutOfRange("columns", "List the columns that the jobs may read.");
-        if (plan.Jobs.Concat(plan.Columns).Concat(plan.People).Sum(text => (long)text.Length) + plan.Ethics.Length > LongestStudy)
+        if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
+            yield return OutOfRange("columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
+        if (plan.Jobs.Length > MostPlanned)
+            yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
+        if (plan.Length > LongestStudy)
             yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
         if (plan.Budget is { } budget && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
             yield return OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1.");

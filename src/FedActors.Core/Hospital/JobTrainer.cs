@@ -95,6 +95,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             privacy = rules?.ForRound(site.Security?.Key.Public);
             if (privacy is null)
                 return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
+            if (task.Permit is not null)
+                privacy = privacy with { JobDelta = task.Offer.Plan.Privacy.Delta };
         }
         if (!task.Offer.AsksOnly && BeginJob(task) is { } objection)
             return new Unapproved(task.Offer, objection);
@@ -115,7 +117,10 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the objection, if any.
     private StudyProtocol.Answer? BeginJob(Train task)
     {
-        if (site.Studies is not { } studies || studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun is not null)
+        if (site.Studies is not { } studies)
+            return null;
+        // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
+        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Offer.PlanHash)
             return null;
         StudyProtocol.Answer? answer = null;
         try

@@ -15,8 +15,12 @@ namespace FedActors.Core.Hospital;
 /// <param name="log">Writes a line to the hospital's own log.</param>
 public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 {
-    /// <summary>The most studies of one person that wait for the officer. A stolen key must not fill the disk.</summary>
-    public const int MostPending = 50;
+    /// <summary>The most characters that one person can store in studies that were never approved, with their jobs. A
+    /// stolen key must not fill the disk.</summary>
+    public const int MostUnapproved = 16 << 20;
+
+    // Each request counts as at least this many characters, because it takes a file.
+    private const int LeastSize = 16 << 10;
 
     /// <summary>The most jobs of one study.</summary>
     public const int MostJobs = 1000;
@@ -76,6 +80,9 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
+            // Reading a long text is slow, and a withdrawal must not wait for it. The reader remembers what it has read.
+            if (admit(_studies.Book.Read()) is null)
+                return null;
             StudyEvent? written = null;
             _studies.Book.Write(book => written = admit(book));
             if (written is StudyEvent.StudyReceived { Study: var study })
@@ -116,9 +123,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (book.FindStudy(study.Plan.Name) is not null)
             throw Refuse(FaultNumber.StudyNameTaken, "This hospital knows another study with this name.",
                 "Propose the study under another name.");
-        var pending = book.Studies.Where(known => known.FindVerdict(facts.Now) == Verdict.Pending);
-        if (pending.Count(known => known.Signed.Author == study.Author) >= MostPending)
-            throw Refuse(FaultNumber.ApprovalPending, $"{MostPending} earlier studies of this person wait for the officer.", "");
+        RequireRoom(book, study.Author);
         return new StudyEvent.StudyReceived(facts.Now, study);
     }
 
@@ -136,9 +141,19 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var name = _studies.Reader.ReadJob(study.Signed, job.Text, "job").Plan.Name;
         if (known is null && book.FindJob(name) is not null)
             throw Refuse(FaultNumber.JobRunsOnce, "This hospital knows another job with this name.", "Give the job another name.");
+        if (!study.WasApproved)
+            RequireRoom(book, study.Signed.Author);
         if (known is null && study.Jobs.Count >= MostJobs)
             throw Refuse(FaultNumber.JobBeyondStudy, $"The study has {MostJobs} jobs already.", "Propose a new study.");
         return new StudyEvent.JobReceived(facts.Now, name, job);
+    }
+
+    private static void RequireRoom(StudyBook book, string author)
+    {
+        var unapproved = book.Studies.Where(study => study.Signed.Author == author && !study.WasApproved);
+        var texts = unapproved.SelectMany(study => study.Jobs.Select(job => job.Signed.Text.Length).Append(study.Plan.Length));
+        if (texts.Sum(length => (long)Math.Max(length, LeastSize)) >= MostUnapproved)
+            throw Refuse(FaultNumber.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }
 
     private static FaultException DoubtSignature() => Refuse(FaultNumber.SignerUnknown,

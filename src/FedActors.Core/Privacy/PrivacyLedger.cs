@@ -35,7 +35,12 @@ public sealed record LedgerGrant(
 
 /// <summary>A request of a hospital to make one release.</summary>
 /// <param name="Terms">The terms of the whole job. They are the same for each round.</param>
-public sealed record ChargeRequest(string Job, Digest PlanHash, int Round, int Attempt, PrivacyTerms Terms);
+public sealed record ChargeRequest(string Job, Digest PlanHash, int Round, int Attempt, PrivacyTerms Terms)
+{
+    /// <summary>The delta of a job that may run only once; null for another job. The grants of a job divide its delta
+    /// as they divide its epsilon. So grants with more delta than this would repeat a part of the job.</summary>
+    public double? JobDelta { get; init; }
+}
 
 /// <summary>A ledger's answer. It either accepts, and its records must be stored before the release, or refuses and
 /// changes nothing.</summary>
@@ -169,12 +174,23 @@ public sealed class PrivacyLedger
             return grant.Left > 0
                 ? Accept(new LedgerEvent.Charged(now, grant.Sequence, request.Round, request.Attempt))
                 : new LedgerDecision.Refused(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
+        if (RepeatsJob(request))
+            return new LedgerDecision.Refused(new PrivacyRefusal.JobRepeated(request.Job));
         if (_spent.Admit(request.Terms, limit) is null)
             return new LedgerDecision.Refused(
                 new PrivacyRefusal.BudgetExhausted(Scope, Spent, request.Terms.Cost, limit));
         return Accept(
             new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit),
             new LedgerEvent.Charged(now, Head.Sequence + 1, request.Round, request.Attempt));
+    }
+
+    private bool RepeatsJob(ChargeRequest request)
+    {
+        const double Rounding = 1 + 1e-9;
+        if (request.JobDelta is not { } most)
+            return false;
+        var granted = Grants.Where(grant => grant.Job == request.Job && grant.Counts).Sum(grant => grant.Terms.Cost.Delta);
+        return granted > 0 && granted + request.Terms.Cost.Delta > most * Rounding;
     }
 
     /// <summary>Whether the job's last charge was for this attempt.</summary>

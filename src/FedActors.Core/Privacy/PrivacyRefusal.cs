@@ -29,6 +29,11 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
         FaultNumber.GrantExhausted, $"The job '{Job}' has used all its {Releases} releases.",
         "Raise job.privacy.spare to allow more failed attempts. This adds a little noise.");
 
+    /// <summary>The job has its grants already, and its study pays for it only once.</summary>
+    public sealed record JobRepeated(string Job) : PrivacyRefusal(
+        FaultNumber.JobRunsOnce, $"The job '{Job}' has spent its share of the study's budget already.",
+        "A job runs only once. Give it another name.");
+
     /// <summary>The release differs from the one that was granted for this name and plan hash.</summary>
     public sealed record PlanChanged(string Job) : PrivacyRefusal(
         FaultNumber.PlanChanged, $"The job '{Job}' asks for a release that differs from the approved one.",

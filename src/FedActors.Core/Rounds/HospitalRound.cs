@@ -27,6 +27,9 @@ public sealed record RoundPrivacy(
     IStoredLedger Ledger, PrivacyBudget Limit, long NominalPatients, IRandomSource Random, TimeProvider Clock,
     bool HidesTime, SitePublicKey? OwnKey)
 {
+    /// <inheritdoc cref="ChargeRequest.JobDelta"/>
+    public double? JobDelta { get; init; }
+
     /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
     /// charge stops.</summary>
     public PrivacyRefusal? Compare(RoundProtocol.RoundOffered offer, HospitalId hospital)
@@ -41,7 +44,12 @@ public sealed record RoundPrivacy(
 
     /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>
     public PrivacyRefusal? Try(ChargeRequest request) =>
-        Ledger.Refusal ?? (Ledger.Ledger.Charge(request, Limit, Clock.GetUtcNow()) as LedgerDecision.Refused)?.Reason;
+        Ledger.Refusal ?? (Ledger.Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow()) as LedgerDecision.Refused)?.Reason;
+
+    /// <summary>Stores the charge, if the ledger accepts it.</summary>
+    public LedgerDecision Charge(ChargeRequest request) => Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());
+
+    private ChargeRequest Bound(ChargeRequest request) => request with { JobDelta = JobDelta };
 }
 
 /// <summary>How a round went. Only a refusal may leave the hospital.</summary>
@@ -120,7 +128,7 @@ public sealed record HospitalRound(
     {
         if (privacy.Compare(Offer, Hospital) is { } disputed)
             return disputed;
-        var decision = privacy.Ledger.Charge(Price(Offer), privacy.Limit, privacy.Clock.GetUtcNow());
+        var decision = privacy.Charge(Price(Offer));
         if (decision is LedgerDecision.Refused refused)
             return refused.Reason;
         Charged?.Invoke(((LedgerDecision.Accepted)decision).Next);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.IO.Enumeration;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 
@@ -11,7 +10,7 @@ namespace FedActors.Core.Studies;
 /// <param name="Ends">The last day on which anything may leave a hospital, in UTC.</param>
 /// <param name="People">The researchers who may run jobs and read their results, sorted.</param>
 /// <param name="Hospitals">Sorted.</param>
-/// <param name="Columns">The columns that jobs may read. A name may be a pattern, as in a dictionary.</param>
+/// <param name="Columns">The columns that jobs may read. A name that ends with * stands for all names that begin so.</param>
 /// <param name="Jobs">The texts of the planned jobs, each with its dictionary.</param>
 /// <param name="Budget">What all jobs with noise may cost together; null if the study has no such jobs.</param>
 public sealed record StudyPlan(
@@ -21,7 +20,12 @@ public sealed record StudyPlan(
 {
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
     public bool Covers(string column) =>
-        Columns.Any(own => FileSystemName.MatchesSimpleExpression(own, column, ignoreCase: true));
+        Columns.Any(own => own.EndsWith('*')
+            ? column.AsSpan().StartsWith(own.AsSpan(..^1), StringComparison.OrdinalIgnoreCase)
+            : column.Equals(own, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The characters in all texts that have no limit of their own.</summary>
+    public int Length => Jobs.Concat(Columns).Concat(People).Append(Ethics).Sum(text => text.Length);
 
     public bool HasEnded(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
 }

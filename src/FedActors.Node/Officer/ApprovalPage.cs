@@ -31,7 +31,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             Collect("Who can read it", DescribeReaders(review)),
             Collect("Privacy budget", DescribeBudget(review)),
             Collect("Remaining risks", DescribeRisks(review)),
-            Collect("Decisions so far", review.Study.Decisions.Select(DescribeDecision)),
+            Collect("Decisions so far", ListDecisions(review.Study).Select(DescribeDecision)),
             Collect("How to decide, and how to stop", DescribeCommands(review)),
         ];
         return new ApprovalPage(
@@ -97,8 +97,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         if (review.Verdict == Core.Studies.Verdict.Approved && review.Study.Approval is { } approval)
             yield return $"{dataset}: a copy of {approval.Patients:#,0} patients. Later changes do not reach the study.";
         else if (review.Candidate is { } candidate)
-            yield return $"{dataset}: today {candidate.Snapshot.Patients:#,0} patients, without {candidate.OptedOut:#,0} who "
-                + "have opted out. An approval copies them. The copy stays here, and is deleted when the study ends.";
+            yield return $"{dataset}: today {candidate.Snapshot.Patients:#,0} patients. An approval copies them. The copy stays "
+                + $"here, and is deleted when the study ends. Left out because they have opted out: {candidate.OptedOut:#,0}.";
         else
             yield return $"{dataset}.";
         yield return "Jobs can read only these columns:";
@@ -160,8 +160,10 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return $"  Columns: {Join(job.Limits.Columns)}.";
         yield return $"  It sends at most {job.Limits.MostRounds:#,0} rounds of: {string.Join("; ", job.Limits.Sums)}.";
         yield return job.HasNoise
-            ? $"  With noise: {job.Cost}."
+            ? $"  With noise ({EnumText.Of(plan.Privacy.Mode)}): {job.Cost}."
             : $"  Without noise. Its result hides counts below {plan.MinimumCount}.";
+        if (plan.StartFrom is { } earlier)
+            yield return $"  It starts from the model of job {earlier}. Its own noise does not protect that model.";
         if (plan.Privacy.Declared)
             yield return "  The training program adds this noise itself. The node cannot check that.";
         if (plan.Privacy.IsDistributed)
@@ -230,9 +232,14 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         }
     }
 
+    private static IEnumerable<StudyEvent> ListDecisions(StudyEntry study) =>
+        study.Decisions.Concat(study.Jobs.Select(job => job.Decision).OfType<StudyEvent>()).OrderBy(decision => decision.At);
+
     private static string DescribeDecision(StudyEvent decision) => decision switch
     {
-        StudyEvent.StudyApproved e => $"{e.At:u}: {e.Officer} approved it, with {e.Patients:#,0} patients. {e.Warnings}",
+        StudyEvent.StudyApproved e => $"{e.At:u}: {e.Officer} approved it, with {e.Patients:#,0} patients and "
+            + $"{e.UnplannedJobs} unplanned jobs. {e.Warnings}",
+        StudyEvent.JobDecided e => $"{e.At:u}: {e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
         StudyEvent.StudyRefused e => $"{e.At:u}: {e.Officer} refused it, or withdrew. {e.Reason}",
         _ => throw new ArgumentOutOfRangeException(nameof(decision), decision, "This is no decision about a study."),
     };

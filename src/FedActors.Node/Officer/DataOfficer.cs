@@ -76,7 +76,7 @@ public sealed class DataOfficer
         if (study.FindVerdict(Now) != Verdict.Approved)
             return TakeSnapshot(study, unplannedJobs ?? 0, acceptsDifference);
         if (unplannedJobs is { } allowed && allowed != study.Approval!.UnplannedJobs)
-            Decide(study, () => study.Approval with { At = Now, Officer = _officer, UnplannedJobs = allowed, Warnings = "" });
+            Decide(study, () => study.Approval with { At = Now, Officer = _officer, UnplannedJobs = allowed });
         return Review(name);
     }
 
@@ -159,10 +159,10 @@ public sealed class DataOfficer
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
                 $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", name, "The researchers can propose a new one."));
         var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, _snapshots);
-        if (!acceptsDifference && !candidate.SmallDifferences.IsEmpty)
+        if (!acceptsDifference && !candidate.Objections.IsEmpty)
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SnapshotsDiffer,
-                $"Nothing was changed. {string.Join(' ', candidate.SmallDifferences)}", name,
-                "Wait until more patients differ. If you accept the risk, repeat the command with --accept-difference."));
+                $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
+                "Check the data, or wait until more patients differ. If you accept the risk, repeat the command with --accept-difference."));
         using var draft = Write(candidate.Snapshot);
         Decide(study, () =>
         {
@@ -170,6 +170,7 @@ public sealed class DataOfficer
             return new StudyEvent.StudyApproved(Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs)
             {
                 Warnings = string.Join(' ', candidate.Warnings),
+                OptOuts = candidate.OptOuts.Hash,
             };
         });
         DeleteUnusedSnapshots();

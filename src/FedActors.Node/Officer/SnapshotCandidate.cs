@@ -13,15 +13,17 @@ namespace FedActors.Officer;
 
 /// <summary>The snapshot that a study would get now, and what the officer must know before keeping it.</summary>
 /// <param name="OptedOut">The patients of the dataset that were left out, because they have opted out.</param>
-/// <param name="SmallDifferences">One warning for each earlier snapshot that differs by only a few patients.</param>
+/// <param name="Objections">One warning for each earlier snapshot that differs by only a few patients, and one
+/// if most patients are gone. The officer must accept these.</param>
 /// <param name="OtherHospitals">One warning for each earlier study of the dataset with other hospitals.</param>
 public sealed record SnapshotCandidate(
-    Snapshot Snapshot, int OptedOut, ImmutableArray<string> SmallDifferences, ImmutableArray<string> OtherHospitals)
+    Snapshot Snapshot, OptOutList OptOuts, int OptedOut, ImmutableArray<string> Objections,
+    ImmutableArray<string> OtherHospitals)
 {
     /// <summary>A difference of fewer patients than this is small.</summary>
     public const int Few = 20;
 
-    public IEnumerable<string> Warnings => SmallDifferences.Concat(OtherHospitals);
+    public IEnumerable<string> Warnings => Objections.Concat(OtherHospitals).Concat(NoticeUnknownIds());
 
     /// <summary>Runs the dataset's query. Writes nothing.</summary>
     /// <exception cref="FaultException">The dataset gives no snapshot for this study.</exception>
@@ -32,15 +34,32 @@ public sealed record SnapshotCandidate(
         var dictionary = dataset.ReadDictionary();
         RequireColumns(plan, dictionary);
         var all = DatasetRows.Read(dataset.Source, dictionary);
-        var rows = all.LeaveOut(ReadOptOuts(node.Hospital!.OptedOut));
+        var optOuts = OptOutList.Read(node);
+        var rows = all.LeaveOut(optOuts.Ids);
         var snapshot = Snapshot.Take(plan, rows, HospitalPatients.ReadKey(node));
         // Checks the names of all files now, so that no job's refusal depends on the patients that it selects.
         var everybody = snapshot.HoldOut(share: 0);
         _ = new PatientFolder(everybody.Train, everybody.Test, rows.Source);
-        var others = book.Studies.Where(other => other.Plan.Dataset == plan.Dataset && ListUsed(other).Any());
-        return new SnapshotCandidate(snapshot, CountIds(all) - CountIds(rows),
-            [.. book.Studies.SelectMany(other => CompareSnapshots(snapshot, other, store))],
+        // Two studies that both wait must warn of each other.
+        var others = book.Studies.Where(other =>
+            other.Plan.Dataset == plan.Dataset && (other.Decisions.IsEmpty || ListUsed(other).Any()));
+        var differences = book.Studies.SelectMany(other => CompareSnapshots(snapshot, other, store));
+        return new SnapshotCandidate(snapshot, optOuts, CountIds(all) - CountIds(rows),
+            [.. differences, .. NoticeLoss(snapshot, study)],
             [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()]);
+    }
+
+    private IEnumerable<string> NoticeUnknownIds()
+    {
+        if (OptOuts.Ids.Count > OptedOut)
+            yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of opt-outs match no "
+                + "patient of this dataset. Check that each line is exactly one id, as in the column patient.";
+    }
+
+    private static IEnumerable<string> NoticeLoss(Snapshot snapshot, StudyEntry study)
+    {
+        if (study.Approval is { Patients: var before } && snapshot.Patients < before / 2)
+            yield return $"Today the dataset has only {snapshot.Patients:#,0} patients. The study's snapshot has {before:#,0}.";
     }
 
     private static int CountIds(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
@@ -60,20 +79,6 @@ public sealed record SnapshotCandidate(
             var single = study with { Columns = [column] };
             if (!dictionary.Entries.Any(entry => single.Covers(entry.Name)))
                 dictionary.Require(column, $"the dictionary of dataset {PeerText.Safe(study.Dataset)}");
-        }
-    }
-
-    private static HashSet<string> ReadOptOuts(string? file)
-    {
-        try
-        {
-            return file is null ? [] : [.. File.ReadLines(file).Select(line => line.Trim()).Where(id => id.Length > 0)];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new FaultException(new Fault(FaultNumber.OptOutsUnusable,
-                "The list of patients who have opted out cannot be read.", file!,
-                "Write one id on each line. The file may be empty, but it must exist."));
         }
     }
 

@@ -54,13 +54,20 @@ public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Bo
     public HospitalPolicy? ReadPolicy() => Node.Hospital!.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
 
     /// <summary>What all jobs with noise have spent at this hospital; null if there is no readable ledger.</summary>
-    public PrivacyBudget? ReadSpent() => Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger?.Spent : null;
+    public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
 
     /// <summary>What the officer should know before deciding, in whole sentences.</summary>
     public IEnumerable<string> ListWarnings()
     {
         var warnings = Obstacles.Select(fault => $"The study cannot be approved now. {fault}").ToList();
         warnings.AddRange(Candidate?.Warnings ?? []);
+        if (Verdict == Verdict.Approved && OptOutList.FindChange(Node, Study.Approval!) is { } change)
+            warnings.Add($"{change}");
+        if (Verdict == Verdict.Approved && Study.Jobs.Exists(job => job.Begun is { } begun && begun.Snapshot != Study.Approval!.Snapshot))
+            warnings.Add("Earlier jobs of this study have read an earlier snapshot. A similar job without noise reveals the "
+                + "patients by whom the snapshots differ.");
+        if (Plan.Budget is not null && ReadLedger() is { } ledger && Book.Population?.Population.FindChange(ledger) is { } other)
+            warnings.Add($"{other}");
         try
         {
             var policy = ReadPolicy();
@@ -78,6 +85,8 @@ public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Bo
         }
         return warnings;
     }
+
+    private PrivacyLedger? ReadLedger() => Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
 
     private IEnumerable<string> FindObjections(StudyJob job, HospitalPolicy? policy)
     {

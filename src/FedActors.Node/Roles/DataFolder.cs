@@ -1,5 +1,6 @@
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
+using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 

@@ -82,7 +82,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo((FaultNumber.BlobDamaged, ExitCode.VerificationFailed)));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
-            + "WHERE persistence_id = 'coordinator-study.small' AND sequence_number > 1"), Is.EqualTo(8));
+            + "WHERE persistence_id = 'coordinator-study.small' AND sequence_number > 1"), Is.EqualTo(9));
         Assert.That(await Refusal(() => One(hub, "audit verify")), Is.EqualTo(FaultNumber.JournalAltered));
     }
 
@@ -123,10 +123,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.StartHospital("paris");
         Assert.That(async () => (await One(hub, "study show", "study")).Text, Does.Match("paris +approved").After(60_000, 50));
         await _federation.StopAsync("paris");
+        foreach (var hospital in SmallFederation.Hospitals.Take(2))
+            await _federation.StartHospital(hospital);
         await using (await SiteLine.Attach(_federation.Office, "paris"))
         {
-            foreach (var hospital in SmallFederation.Hospitals.Take(2))
-                await _federation.StartHospital(hospital);
             await foreach (var reply in Run(hub, "rounds watch"))
                 if (reply.Text.Contains("attempt 1 failed", StringComparison.Ordinal))
                     break;

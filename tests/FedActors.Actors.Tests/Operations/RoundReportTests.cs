@@ -42,7 +42,7 @@ public sealed class RoundReportTests
     [Test]
     public void A_job_that_has_just_begun_is_not_said_to_wait() => Assert.That(
         RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting), null),
-        Is.EqualTo("Job first is between two rounds."));
+        Is.EqualTo("Job first is between two rounds, or its result is being signed."));
 
     [Test]
     public void Progress_shows_the_round_its_elapsed_time_and_the_time_per_round()

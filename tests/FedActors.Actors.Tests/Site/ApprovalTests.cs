@@ -228,6 +228,18 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
+    [Test]
+    public void A_stolen_key_cannot_fill_the_disk_with_studies_that_nobody_approves()
+    {
+        var plan = _study.Plan with { Ethics = new string('x', 1_000_000) };
+        var studies = Enumerable.Range(0, 20).Select(number => plan with { Name = $"s{number}" });
+
+        var answers = studies.Select(one => Relay(new StudyRelayed(SignedStudy.Sign(default, one, "rita", _keys["rita"]))));
+
+        Assert.That(answers.Last(answer => answer is not null), Is.EqualTo(FaultNumber.ApprovalPending));
+        Assert.That(_book.Events, Has.Count.EqualTo(17));
+    }
+
     [TestCase(24, Verdict.Approved)]
     [TestCase(23, Verdict.Pending)]
     public void A_job_with_noise_waits_if_the_public_number_of_patients_is_far_too_small(int most, Verdict expected)

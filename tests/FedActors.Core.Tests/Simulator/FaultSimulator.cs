@@ -217,7 +217,10 @@ internal sealed class FaultSimulator : IDisposable
             _operator.Submit(job.ShortName);
             FinishJobs();
             var end = Invariants.Ends[job.Name];
-            Invariants.Require(IsFinal(end), $"Job {job.Name} fails again, without any fault: {end.Reason}");
+            // A renewed snapshot can end the earlier job for good, before it has a model.
+            var hasNoStart = end.Number == FaultNumber.NoModelToStartFrom
+                && Invariants.Ends[job.StartFrom!].Number == FaultNumber.JobRunsOnce;
+            Invariants.Require(IsFinal(end) || hasNoStart, $"Job {job.Name} fails again, without any fault: {end.Reason}");
         }
     }
 

@@ -145,7 +145,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
             return named;
-        var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[1] == name).ToList();
+        var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
         return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(FaultNumber.UnknownJob,
             $"Several studies have a job '{name}'.", "", $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
     }

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 
-namespace FedActors.Actors.Configuration;
+namespace FedActors.Actors.Site;
 
 /// <summary>Remembers the node file that a node has started with. So <c>doctor</c> can tell which changes the running
 /// node does not use yet.</summary>
