@@ -35,7 +35,8 @@ public sealed class HospitalAgent : JournalingActor
     public static Props Props(HospitalSite site, ModelCaches models, string journalPlugin = "") =>
         Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);
 
-    // The data officer writes files, so a decision also counts if the node is stopped. The agent looks before every message.
+    // The data officer writes files, so a decision also counts if the node is stopped.
+    // The agent looks before every message.
     protected override object AddNews(object input)
     {
         if (_site.Studies?.Book.Read() is { } book && !ReferenceEquals(book, _book))

@@ -9,7 +9,9 @@ using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
 
-/// <summary>The commands of a hospital's data officer. They need only the node's files. The node may be running.</summary>
+/// <summary>
+/// The commands of a hospital's data officer. They need only the node's files. The node may be running.
+/// </summary>
 internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Argument<string> _study = new("NAME") { Description = "The study's name." };
@@ -28,7 +30,10 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             "Let this many unplanned jobs without noise run without asking you. Default: none.");
         var command = new CommandWithExample("approve",
             "At a hospital: approves a study, and takes its snapshot of the patients. Read 'study show' first.",
-            "fedactors study approve heparin --config node.conf") { _study, _config, _officer, job, unplanned, _accept };
+            "fedactors study approve heparin --config node.conf")
+        {
+            _study, _config, _officer, job, unplanned, _accept,
+        };
         command.SetAction(parsed =>
         {
             var allowed = parsed.GetValue(unplanned);
@@ -46,10 +51,11 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     public Command CreateRenew()
     {
         var command = new CommandWithExample("renew",
-            "At a hospital: gives an approved study today's patients, for example after an opt-out. Jobs that have begun "
-                + "with other patients end.",
+            "At a hospital: gives an approved study today's patients, for example after an opt-out. Jobs that have "
+                + "begun with other patients end.",
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
-        command.SetAction(parsed => Report(parsed, Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept))));
+        command.SetAction(
+            parsed => Report(parsed, Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept))));
         return command;
     }
 
@@ -62,8 +68,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var reason = Required("--reason", "TEXT", "Why these are other patients than those of the former ledger.");
         var command = new CommandWithExample("new-population",
-            "Records that the node's new ledger and holdout key belong to other patients. Until then, no job with noise "
-                + "runs. For the same patients, restore the former ledger instead: a new one would renew their budget.",
+            "Records that the node's new ledger and holdout key belong to other patients. Until then, no job with "
+                + "noise runs. For the same patients, "
+                + "restore the former ledger instead: a new one would renew their budget.",
             "fedactors privacy new-population --config node.conf --reason 'The stroke unit has closed.'")
         {
             _config, _officer, reason,
@@ -91,7 +98,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             WaitingJobs = ListWaiting(review),
         }).ToList();
         var rows = documents.Select(one => (string[])
-            [one.Study, one.Verdict, one.Author, ApprovalPage.Clean(one.Dataset), $"{one.Ends:yyyy-MM-dd}", string.Join(", ", one.WaitingJobs)]);
+            [one.Study, one.Verdict, one.Author, ApprovalPage.Clean(one.Dataset), $"{one.Ends:yyyy-MM-dd}",
+                string.Join(", ", one.WaitingJobs)]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
             : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "ENDS", "JOBS THAT WAIT FOR YOU"], rows));
@@ -160,7 +168,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var text = review.Candidate is { } taken
             ? $"Study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. Its snapshot has {approval.Patients:#,0} "
                 + $"patients. Opted out: {taken.OptedOut:#,0}."
-            : $"Study {name} was already approved, and keeps its snapshot. Unplanned jobs allowed: {approval.UnplannedJobs}.";
+            : $"Study {name} was already approved, and keeps its snapshot. "
+                + $"Unplanned jobs allowed: {approval.UnplannedJobs}.";
         var document = new
         {
             Study = name,
@@ -182,7 +191,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         return warnings;
     }
 
-    private static List<string> ListWaiting(StudyReview review) => [.. review.Waiting.Select(job => review.Read(job).Plan.ShortName)];
+    private static List<string> ListWaiting(StudyReview review) =>
+        [.. review.Waiting.Select(job => review.Read(job).Plan.ShortName)];
 
     private DataOfficer Open(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
 

@@ -31,7 +31,8 @@ internal static class OperatorCommands
             new("cluster", "At a hub: shows the hub's own nodes."),
             new("audit", "At a hub: shows who did what, and checks whether a job's journal was altered."),
         ];
-        foreach (var command in OperatorPalette.All.Where(command => command.RequestType != typeof(OperatorRequest.SubmitJob)))
+        foreach (var command in OperatorPalette.All.Where(command =>
+            command.RequestType != typeof(OperatorRequest.SubmitJob)))
             Array.Find(groups, group => group.Name == command.Group)?.Add(Create(command, terminal, json));
         return [researcher.CreateDatasets(), researcher.CreateStudies(), .. groups];
     }

@@ -10,9 +10,9 @@ using FedActors.Simulation.Rehearsals;
 namespace FedActors.Cli;
 
 /// <summary>
-/// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then submits,
-/// watches and exports the job. An exact job waits for a killed node, so the rehearsal starts that node again. Any other failure of
-/// a node ends the rehearsal.
+/// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then
+/// submits, watches and exports the job. An exact job waits for a killed node, so the rehearsal starts that node again.
+/// Any other failure of a node ends the rehearsal.
 /// </summary>
 internal sealed class Rehearsal : IAsyncDisposable
 {
@@ -161,8 +161,10 @@ internal sealed class Rehearsal : IAsyncDisposable
         await File.WriteAllTextAsync(file, _job.WriteStudy("job.conf", _terminal.Clock.GetUtcNow()), cancel);
         await OperatorCommands.AnswerAsync(hub, researcher.SignStudy(file), cancel);
         var officers = Sites.ToDictionary(
-            site => site, site => new DataOfficer(NodeFile.Read(_federation.PathOf(site, "node.conf")), "rehearsal", _terminal.Clock));
-        await WaitForAsync(() => Task.FromResult<string[]>([.. Sites.Where(site => officers[site].ListStudies().IsEmpty)]), cancel);
+            site => site,
+            site => new DataOfficer(NodeFile.Read(_federation.PathOf(site, "node.conf")), "rehearsal", _terminal.Clock));
+        await WaitForAsync(
+            () => Task.FromResult<string[]>([.. Sites.Where(site => officers[site].ListStudies().IsEmpty)]), cancel);
         foreach (var officer in officers.Values)
             await Task.Run(() => officer.Approve(RehearsedJob.Study, RehearsedJob.UnplannedJobs), cancel);
     }

@@ -10,7 +10,9 @@ using FedActors.Data.Programs;
 
 namespace FedActors.Cli;
 
-/// <summary>What a researcher signs on her own machine and sends to the hub. Her key never leaves the machine.</summary>
+/// <summary>
+/// What a researcher signs on her own machine and sends to the hub. Her key never leaves the machine.
+/// </summary>
 /// <exception cref="FaultException">FA-7206: the endpoint has no identity.</exception>
 internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
 {
@@ -29,7 +31,9 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
     }
 
-    /// <summary>Signs a job for a study. If the job starts from weights of this machine, the hub gets them now.</summary>
+    /// <summary>
+    /// Signs a job for a study. If the job starts from weights of this machine, the hub gets them now.
+    /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
     /// <param name="text">Null for the text of that file.</param>
     public async Task<OperatorRequest.SubmitJob> SignJobAsync(
@@ -40,7 +44,8 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         if (JobFile.Of(text, path, []).QueryNotice is { } notice)
             terminal.Notes([notice]);
         var submission = JobSubmission.Of(text, path, ProgramFiles.DigestOf).Reading(signedStudy.Plan.Dataset, path);
-        var progress = new TransferProgress("Uploading the start weights", terminal.ProgressText.WriteLine, terminal.Clock);
+        var progress = new TransferProgress(
+            "Uploading the start weights", terminal.ProgressText.WriteLine, terminal.Clock);
         if (submission.Start is { } start)
             await OperatorClient.SendWeightsAsync(hub, start, progress, cancel);
         var job = SignedJob.Sign(signedStudy.Hash, submission.Text, _person.Name, _person.SiteKey);
@@ -62,7 +67,8 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
             var end = await FollowAsync(job, cancel);
             return $"{end["stage"]}" == "done" ? job : throw new FaultException(
                 OperatorPalette.ExitCodeOfFailure(end), new Fault(FaultNumber.JobFailed,
-                    $"Job '{job}' has {end["stage"]}: {end["reason"]}", "", "Correct the cause, then run the command again."));
+                    $"Job '{job}' has {end["stage"]}: {end["reason"]}", "",
+                    "Correct the cause, then run the command again."));
         }
         catch (OperationCanceledException)
         {

@@ -13,7 +13,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     private readonly Option<string> _study = Required("--study", "NAME", "The study that the job belongs to.");
 
     private readonly Option<string?> _config =
-        Optional<string?>("--config", "NODE.conf", "At a hospital: the node file. The command then does not ask the hub.");
+        Optional<string?>(
+            "--config", "NODE.conf", "At a hospital: the node file. The command then does not ask the hub.");
 
     public Command CreateDatasets() => new("datasets", "Shows the hospitals' datasets and dictionaries.")
     {
@@ -49,8 +50,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var output = Required("--out", "DIR", "The folder for the result, its report and the hospitals' signatures.");
         var command = new CommandWithExample("run",
-            "Signs and submits a job, waits for its end, and fetches its result. If you interrupt the command, the job goes "
-                + "on, and the same command picks it up.",
+            "Signs and submits a job, waits for its end, and fetches its result. If you interrupt the command, the job "
+                + "goes on, and the same command picks it up.",
             "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>
@@ -59,7 +60,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             new ResultFolder(folder).ProtectSimulation();
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             var researcher = new Researcher(endpoint, terminal);
-            var request = await researcher.SignJobAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
+            var request = await researcher.SignJobAsync(
+                parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
             var job = await researcher.RunAsync(request, cancel);
             return await OperatorCommands.ExportAsync(endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
         });
@@ -81,7 +83,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateShowDataset()
     {
         var name = new Argument<string>("NAME") { Description = "The dataset's name." };
-        var write = Optional<string?>("--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
+        var write = Optional<string?>(
+            "--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
         var command = Begin<OperatorRequest.ShowDataset>(name, write);
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>

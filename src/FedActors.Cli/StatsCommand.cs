@@ -43,7 +43,9 @@ internal static class StatsCommand
             if (hub.AreGiven(parsed) && parsed.GetValue(study) is null)
                 throw new FaultException(new Fault(FaultNumber.Usage, "Hospitals answer only within a study.",
                     "command line", "Add --study NAME."));
-            using var endpoint = parsed.GetValue(study) is not null ? await hub.ConnectAsync(parsed, terminal, cancel) : null;
+            using var endpoint = parsed.GetValue(study) is not null
+                ? await hub.ConnectAsync(parsed, terminal, cancel)
+                : null;
             var patients = endpoint is not null
                 ? await AskAsync(terminal, endpoint, parsed.GetValue(study)!, file, cancel)
                 : SimulatedJob.Describe(options, cancel);

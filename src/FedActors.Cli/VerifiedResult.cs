@@ -40,7 +40,8 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         var files = folder.Compare(signatures, SoftwareVersion.Text);
         if (ReadName(evidence.Claim.Job) is { } name && name != files.Result.Job)
             throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignatureWrong,
-                $"The researcher signed the job '{name}', but the result is of another job.", where, "Do not use the result."));
+                $"The researcher signed the job '{name}', but the result is of another job.", where,
+                "Do not use the result."));
         return new VerifiedResult(signatures, members.List, files);
     }
 
@@ -67,7 +68,8 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
     {
         var issued = Members.Issued.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
         yield return Signed.Any(HasComputed)
-            ? $"The result is verified. Hospitals that computed it: {Signed.Count(HasComputed)} of {Study.Plan.Hospitals.Length}."
+            ? "The result is verified. Hospitals that computed it: "
+                + $"{Signed.Count(HasComputed)} of {Study.Plan.Hospitals.Length}."
             : "The signatures are verified. They attest only participation, not the figures.";
         yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
         yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}";

@@ -26,7 +26,9 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         return new DatasetRows(new DictionaryCheck(table, source).Apply(dictionary), source, dictionary);
     }
 
-    /// <summary>The rows of all other patients. No trace of these patients stays, not even the name of a file.</summary>
+    /// <summary>
+    /// The rows of all other patients. No trace of these patients stays, not even the name of a file.
+    /// </summary>
     /// <param name="optedOut">Ids as in the column patient.</param>
     /// <exception cref="FaultException">FA-8115: the query does not say whose a row is.</exception>
     public DatasetRows LeaveOut(IReadOnlySet<string> optedOut)
@@ -36,7 +38,8 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         var ids = Table.Find(PatientSource.PatientColumn) ?? throw new FaultException(new Fault(
             FaultNumber.OptOutsUnusable, "Patients have opted out, but the query does not say whose each row is.",
             Source.Where, "Let the query return the column patient, with the ids of the list."));
-        var rows = Enumerable.Range(0, Table.Rows).Where(row => !optedOut.Contains(ids.Text(row)?.Trim() ?? "")).ToArray();
+        var rows = Enumerable.Range(0, Table.Rows).Where(row => !optedOut.Contains(ids.Text(row)?.Trim() ?? ""))
+            .ToArray();
         if (rows.Length == Table.Rows)
             return this;
         var columns = Table.Columns.Select(column => KeepRows(column, rows));
@@ -75,6 +78,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
             return new Column(column.Name, codes, column.Words) { Declared = column.Declared };
         var used = codes.Where(code => code >= 0).Distinct().Order().ToArray();
         var renumbered = Array.ConvertAll(codes, code => code < 0 ? code : Array.BinarySearch(used, code));
-        return new Column(column.Name, renumbered, [.. used.Select(code => column.Words[code])]) { Declared = column.Declared };
+        return new Column(
+            column.Name, renumbered, [.. used.Select(code => column.Words[code])]) { Declared = column.Declared };
     }
 }

@@ -7,7 +7,8 @@ namespace FedActors.Data;
 
 /// <summary>
 /// Tells by how many patients two snapshots differ, even after one is deleted. Two results without noise reveal the
-/// patients that are in only one of them. Each patient has a keyed hash, and 16 bits that change with the patient's values.
+/// patients that are in only one of them. Each patient has a keyed hash, and 16 bits that change with the patient's
+/// values.
 /// </summary>
 public sealed class PatientMarks(IReadOnlyDictionary<ulong, ushort> marks)
 {
@@ -55,5 +56,6 @@ public sealed class PatientMarks(IReadOnlyDictionary<ulong, ushort> marks)
         }
     }
 
-    private static ulong HashWord(string word) => BitConverter.ToUInt64(Digest.Of(Encoding.UTF8.GetBytes(word)).ToBytes());
+    private static ulong HashWord(string word) =>
+        BitConverter.ToUInt64(Digest.Of(Encoding.UTF8.GetBytes(word)).ToBytes());
 }

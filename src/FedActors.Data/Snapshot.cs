@@ -63,7 +63,8 @@ public sealed class Snapshot
     }
 
     /// <summary>Who trains and who tests in a job with this <see cref="EvaluationPlan.HeldOut"/>.</summary>
-    /// <exception cref="FaultException">The hospital's own column decides. This tells nothing about patients.</exception>
+    /// <exception cref="FaultException">The hospital's own column decides.
+    /// This tells nothing about patients.</exception>
     public HospitalRecords HoldOut(double share)
     {
         if (share == EvaluationPlan.UsualHeldOut)
@@ -74,7 +75,8 @@ public sealed class Snapshot
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
                 "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
                 "job.evaluation.held-out", "Remove one of them."));
-        return _usual with { Train = _all.Where(row => _places[row] >= share), Test = _all.Where(row => _places[row] < share) };
+        var train = _all.Where(row => _places[row] >= share);
+        return _usual with { Train = train, Test = _all.Where(row => _places[row] < share) };
     }
 
     /// <summary>Reads what <see cref="Write"/> has written on this machine.</summary>
@@ -155,6 +157,7 @@ public sealed class Snapshot
 
     /// <param name="Study">Makes the file the study's own, even if another study has the same rows.</param>
     private sealed record Header(
-        string Study, ImmutableArray<DeclaredColumn> Dictionary, string Query, string Where, ImmutableArray<string> Folders,
+        string Study, ImmutableArray<DeclaredColumn> Dictionary, string Query, string Where,
+        ImmutableArray<string> Folders,
         bool HasPatientIds);
 }

@@ -6,8 +6,8 @@ using FedActors.Core.Rounds;
 namespace FedActors.Data;
 
 /// <summary>
-/// The snapshots of a hospital's studies. <c>HASH.rows</c> holds a snapshot until its study ends. <c>HASH.marks</c> holds
-/// its <see cref="PatientMarks"/> for good. Only the node's user can read them. Thread-safe.
+/// The snapshots of a hospital's studies. <c>HASH.rows</c> holds a snapshot until its study ends. <c>HASH.marks</c>
+/// holds its <see cref="PatientMarks"/> for good. Only the node's user can read them. Thread-safe.
 /// </summary>
 public sealed class SnapshotStore(SnapshotFolder folder)
 {
@@ -16,7 +16,8 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     // An approval takes far less time than this.
     private static readonly TimeSpan LeftoverAge = TimeSpan.FromDays(1);
 
-    /// <exception cref="FaultException">FA-2074: the snapshot is gone or damaged. The hub may read this fault.</exception>
+    /// <exception cref="FaultException">FA-2074: the snapshot is gone or damaged.
+    /// The hub may read this fault.</exception>
     public Snapshot Open(Digest hash)
     {
         try

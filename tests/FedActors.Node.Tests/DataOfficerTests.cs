@@ -88,14 +88,16 @@ public sealed class DataOfficerTests : IDisposable
         File.AppendAllText(In("ward.csv"), "p100,31337,true\n");
 
         Assert.That(() => Officer.Approve("trial"), Throws.TypeOf<FaultException>());
-        Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}", Does.Contain("cannot be approved").And.Contain("'x'").And.Not.Contain("31337"));
+        Assert.That($"{ApprovalPage.Write(Officer.Review("trial"))}",
+            Does.Contain("cannot be approved").And.Contain("'x'").And.Not.Contain("31337"));
     }
 
     [TestCase(101, true)]
     [TestCase(81, true)]
     [TestCase(100, false)]
     [TestCase(120, false)]
-    public void The_officer_must_accept_a_snapshot_that_differs_by_a_few_patients_even_from_a_deleted_one(int patients, bool isFew)
+    public void The_officer_must_accept_a_snapshot_that_differs_by_a_few_patients_even_from_a_deleted_one(
+        int patients, bool isFew)
     {
         var first = Officer.Approve("trial").Study;
         Add(new StudyEvent.JobReceived(Now, "trial.job", PaperStudy.UnreadJob with { Study = first.Signed.Hash }));
@@ -105,7 +107,8 @@ public sealed class DataOfficerTests : IDisposable
         Receive("second");
 
         Assert.That(() => Officer.Approve("second"), isFew ? Refused(FaultNumber.SnapshotsDiffer) : Throws.Nothing);
-        Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings, isFew ? Is.Not.Empty : Is.Empty);
+        Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings,
+            isFew ? Is.Not.Empty : Is.Empty);
     }
 
     [Test]
@@ -193,14 +196,16 @@ public sealed class DataOfficerTests : IDisposable
     {
         HospitalId[] hospitals = [.. SmallFederation.Hospitals.Select(hospital => new HospitalId(hospital))];
         var plan = PaperStudy.Plan("ward", [.. hospitals]) with { Name = name, Ends = new DateOnly(2027, 12, 31) };
-        var study = new SignedStudy(default, change?.Invoke(plan) ?? plan, plan.People[0], PaperStudy.UnreadJob.Signature);
+        var study = new SignedStudy(
+            default, change?.Invoke(plan) ?? plan, plan.People[0], PaperStudy.UnreadJob.Signature);
         Add(new StudyEvent.StudyReceived(Now, study));
     }
 
     private void Add(StudyEvent @event) => new StudyBookFile(Node.Data).Write(_ => @event);
 
     private void WritePatients(int count) => File.WriteAllLines(In("ward.csv"),
-        Enumerable.Range(0, count).Select(i => $"p{i},{i % 10},{(i % 3 == 0 ? "true" : "false")}").Prepend("patient,x,y"));
+        Enumerable.Range(0, count).Select(i => $"p{i},{i % 10},{(i % 3 == 0 ? "true" : "false")}")
+            .Prepend("patient,x,y"));
 
     private string In(string name) => Path.Combine(_folder, name);
 }

@@ -164,7 +164,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             Throws.TypeOf<FaultException>().With.Message.StartsWith(FaultNumber.NothingCommitted.Code()));
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         // The store answers in order, so it has deleted the state by now.
-        await hub.Scheduler.Ask<BlobProtocol.Found>(new Scheduling.ResultWanted("study.small"), TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<BlobProtocol.Found>(
+            new Scheduling.ResultWanted("study.small"), TimeSpan.FromSeconds(10));
 
         Assert.That(CountRows("SELECT count(*) FROM blobs"), Is.EqualTo(1), "only the result");
         Assert.That(_federation.ReadResult("small"), Is.Not.Null);

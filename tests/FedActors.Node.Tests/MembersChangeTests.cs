@@ -102,7 +102,8 @@ public sealed class MembersChangeTests
         var invitation = office.Federation.Invite("rita", Role.Researcher, office.Folder, TimeSpan.FromDays(1));
         Fedactors.RunHere("join", invitation, "--identity", office.IdentityOf("rita"));
         office.Federation.Admit(first.Operators!.Requests!.List(), TimeSpan.FromDays(90));
-        var everywhere = Task.WhenAll(LogLine.Of(first.System, "Joined: rita"), LogLine.Of(third.System, "Joined: rita"));
+        var everywhere = Task.WhenAll(
+            LogLine.Of(first.System, "Joined: rita"), LogLine.Of(third.System, "Joined: rita"));
         second.Operators!.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");
         await everywhere;
 

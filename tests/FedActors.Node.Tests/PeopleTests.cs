@@ -36,7 +36,8 @@ public sealed class PeopleTests : IAsyncDisposable
         Assert.That(Run(Office.Researcher, "hospitals list"), Is.EqualTo("0"));
         Assert.That(Run(olga, "hospitals suspend berlin --reason scanner"), Is.EqualTo("0"));
         Assert.That(Run(olga, "job abort nothing"), Is.EqualTo("4 FA-7093"));
-        Assert.That(Fedactors.RunHere("audit", "list", "--node", $"127.0.0.1:{Office.Port + 1}").ExitCode, Is.EqualTo(2));
+        Assert.That(
+            Fedactors.RunHere("audit", "list", "--node", $"127.0.0.1:{Office.Port + 1}").ExitCode, Is.EqualTo(2));
 
         var trail = JsonNode.Parse(Fedactors.RunHere("audit", "list", "--json", "--identity", auditor).Output)!;
         var entries = trail["entries"]!.AsArray().Select(entry =>
@@ -89,7 +90,8 @@ public sealed class PeopleTests : IAsyncDisposable
         Assert.That((await auditor.GetAsync("fed/job/list")).StatusCode, Is.EqualTo(HttpStatusCode.OK));
         Assert.That((await auditor.GetAsync(file)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
         Assert.That((await auditor.PostAsync("v1/messages", null)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
-        foreach (var answer in await Task.WhenAll(auditor.GetAsync("models/small"), auditor.PutAsync("weights/0", null)))
+        foreach (var answer in await Task.WhenAll(auditor.GetAsync("models/small"),
+            auditor.PutAsync("weights/0", null)))
             Assert.That(await answer.Content.ReadAsStringAsync(), Does.Contain("FA-7206"));
     }
 

@@ -34,7 +34,8 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
         Decide("paris", "approve trial");
         Research($"job run {In("table.conf")} --study trial --out {In("table")}");
 
-        Assert.That(Run(null, $"result verify {In("table")} --fingerprint {Office.Federation.Fingerprint}"), Is.EqualTo("0"));
+        Assert.That(
+            Run(null, $"result verify {In("table")} --fingerprint {Office.Federation.Fingerprint}"), Is.EqualTo("0"));
         Assert.That(SmallFederation.Hospitals.Select(CountReleases), Is.All.Positive);
         Assert.That(Run(sam, "job export trial.table"), Is.EqualTo("4 FA-7093"));
         Assert.That(Run(sam, "rounds list --job trial.table"), Is.EqualTo("4 FA-7093"));
@@ -52,7 +53,8 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
         _federation.WriteJob("older", "analysis = describe, where = \"x >= 5\"");
 
         Research($"job submit {In("older.conf")} --study trial");
-        Assert.That(() => $"{Decide("paris", "list")["studies"]![1]!["waitingJobs"]}", Does.Contain("older").After(60_000, 50));
+        Assert.That(
+            () => $"{Decide("paris", "list")["studies"]![1]!["waitingJobs"]}", Does.Contain("older").After(60_000, 50));
         Decide("paris", "refuse trial --job older --reason Narrow.");
 
         var (exit, output, _) = Fedactors.RunHere("job", "watch", "older", "--identity", Office.Researcher);
@@ -91,13 +93,15 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
         _federation.WritePolicy("paris", "scope = renamed", hasLedger: false);
         File.Delete(_federation.LedgerFile("paris"));
         PrivacyLedgerFile.Create(
-            _federation.LedgerFile("paris"), "renamed", new CompositionRule(null, 0), true, DateTimeOffset.UtcNow).Dispose();
+            _federation.LedgerFile("paris"), "renamed", new CompositionRule(null, 0), true,
+            DateTimeOffset.UtcNow).Dispose();
         await _federation.StartHospital("paris", SmallFederation.PrivacySection);
         Propose("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
         ApproveEverywhere();
 
         Research($"job submit {In("noisy.conf")} --study trial");
-        Assert.That(() => $"{Research("job show noisy")["reason"]}", Does.Contain("new privacy ledger").After(60_000, 50));
+        Assert.That(
+            () => $"{Research("job show noisy")["reason"]}", Does.Contain("new privacy ledger").After(60_000, 50));
         Assert.That(_federation.LedgerOf("paris").Grants, Is.Empty);
 
         Assert.That(Run(null, $"privacy new-population --config {NodeOf("paris")} --reason Closed."), Is.EqualTo("0"));
@@ -111,7 +115,8 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
             _federation.WritePolicy(hospital, "secure-aggregation-required = off");
         await StartAsync($"{SmallFederation.PrivacySection}, {Plain}");
-        Propose("noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+        Propose("noisy",
+            "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
         ApproveEverywhere();
         var run = $"job run {In("noisy.conf")} --study trial --out {In("noisy")}";
         Research(run);
@@ -161,10 +166,12 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
     }
 
     private string ListAnswers() =>
-        string.Join(' ', Research("study show trial")["hospitals"]!.AsArray().Select(hospital => $"{hospital!["answer"]}"));
+        string.Join(
+            ' ', Research("study show trial")["hospitals"]!.AsArray().Select(hospital => $"{hospital!["answer"]}"));
 
     private int CountReleases(string hospital) =>
-        Ask($"releases list --config {NodeOf(hospital)}")["entries"]!.AsArray().Count(entry => $"{entry!["kind"]}" == "vector");
+        Ask($"releases list --config {NodeOf(hospital)}")["entries"]!.AsArray()
+            .Count(entry => $"{entry!["kind"]}" == "vector");
 
     private JsonNode Research(string command) => Ask($"{command} --identity {Office.Researcher}");
 

@@ -120,7 +120,8 @@ public sealed class JobResultTests
         using var job = Write("SELECT i % 2 = 0 AS sick, i < 9 AS held_out FROM range(90) t(i)",
             "dictionary.sick.type = boolean");
         var file = JobFile.Open(job.JobFile, []);
-        var snapshot = PaperStudy.TakeSnapshot(file.ReadPatients([]), new(file.ReadOrThrow().Dictionary), holdoutKey: [1]);
+        var snapshot = PaperStudy.TakeSnapshot(
+            file.ReadPatients([]), new(file.ReadOrThrow().Dictionary), holdoutKey: [1]);
 
         Assert.That(() => snapshot.HoldOut(share),
             isRefused ? Throws.Exception.With.Message.Contains("held-out has no effect") : Throws.Nothing);

@@ -29,7 +29,8 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.X = "'person-' || range";
         _hospitals.DeclaredX = DeclareValues("person-", 1200);
 
-        var result = await _hospitals.RunAsync("target = hiv, inputs = [age, x], training { algorithm = fedavg, rounds = 1 }");
+        var result = await _hospitals.RunAsync(
+            "target = hiv, inputs = [age, x], training { algorithm = fedavg, rounds = 1 }");
 
         Assert.That(result.Plan!.Model.Features, Is.EqualTo(["age"]));
         Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.StartsWith("'x' has no two values"));
@@ -56,7 +57,8 @@ public sealed class DisclosureTests : IDisposable
     {
         var refusal = Fail($"{Describe}, minimum-count = 1, where = \"age > 96\"");
 
-        Assert.That((refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((FaultNumber.CountBelowPolicy, ExitCode.Refused)));
+        Assert.That(
+            (refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((FaultNumber.CountBelowPolicy, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -98,7 +100,8 @@ public sealed class DisclosureTests : IDisposable
         var simulated = Assert.Throws<FaultException>(() => SimulatedJob.Describe(_hospitals.WriteJob(Job), default))!;
 
         foreach (var refusal in (FaultException[])[Fail(Job), simulated])
-            Assert.That((refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((FaultNumber.TableTooLarge, ExitCode.Refused)));
+            Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
+                Is.EqualTo((FaultNumber.TableTooLarge, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -121,7 +124,8 @@ public sealed class DisclosureTests : IDisposable
     public async Task A_hospital_without_selected_patients_takes_part_as_it_does_in_a_simulation(string algorithm)
     {
         _hospitals.X = "range // 200";
-        var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, rounds = 8 }}";
+        var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, "
+            + "rounds = 8 }}";
 
         var result = await _hospitals.RunAsync(job);
         var simulated = await SimulationRun.RunAsync(_hospitals.WriteJob(job), new Silence(), default);
@@ -145,7 +149,8 @@ public sealed class DisclosureTests : IDisposable
     }
 
     [TestCase("inputs = [age]", 1, TestName = "A rare outcome ends a job with open inputs")]
-    [TestCase("patients = 480, inputs { age { centre = 60, scale = 20 } }", 1, TestName = "A rare outcome ends a decided job")]
+    [TestCase("patients = 480, inputs { age { centre = 60, scale = 20 } }", 1,
+        TestName = "A rare outcome ends a decided job")]
     [TestCase("inputs = [age]", 9, TestName = "A rare outcome ends a job although its patients have many rows")]
     public void A_rare_outcome_ends_the_job(string keys, int visits)
     {
@@ -193,7 +198,8 @@ public sealed class DisclosureTests : IDisposable
     [Test]
     public async Task A_model_has_no_input_for_rare_and_empty_values_or_for_few_gaps()
     {
-        _hospitals.X = "CASE WHEN range < 3 THEN 'rare' WHEN range < 17 THEN NULL WHEN range % 2 = 0 THEN 'b' ELSE 'c' END";
+        _hospitals.X = "CASE WHEN range < 3 THEN 'rare' WHEN range < 17 THEN NULL WHEN range % "
+            + "2 = 0 THEN 'b' ELSE 'c' END";
         _hospitals.DeclaredX = "type = category, values = [empty, b, rare, c]";
 
         var result = await _hospitals.RunAsync($"{Train}, inputs = [x], minimum-count = 15");
@@ -227,7 +233,8 @@ public sealed class DisclosureTests : IDisposable
         await _hospitals.RunAsync(Job);
 
         Assert.That(AddUpAnswers(), Is.EqualTo(totals), "whether the two patients died or not");
-        Assert.That(PublishedStatistics.Read(result).Columns.Single().Words.Select(word => $"{word.Word} {word.Patients}"),
+        Assert.That(
+            PublishedStatistics.Read(result).Columns.Single().Words.Select(word => $"{word.Word} {word.Patients}"),
             Is.EqualTo(["large 240", "rare -1", "small -1", "largest 300"]));
     }
 
@@ -250,7 +257,8 @@ public sealed class DisclosureTests : IDisposable
     public async Task A_few_held_out_patients_test_no_model_not_even_during_the_training()
     {
         _hospitals.X = "(range % 5 < 4 OR range = 4)::int";
-        const string Job = $"{Train}, inputs = [age], where = \"x == 1\", evaluation {{ every = 1, minimum-patients = 1 }}";
+        const string Job = $"{Train}, inputs = [age], where = \"x == 1\", evaluation {{ every = 1, "
+            + "minimum-patients = 1 }}";
 
         var result = await _hospitals.RunAsync(Job);
 
@@ -276,7 +284,8 @@ public sealed class DisclosureTests : IDisposable
     }
 
     [TestCase($"{Train}, inputs = [age], where = \"sex == 'F'\"", "sex age died")]
-    [TestCase("model.kind = cox, target { time = age, event = died }, inputs = [HIV], training.rounds = 2", "hiv age died")]
+    [TestCase(
+        "model.kind = cox, target { time = age, event = died }, inputs = [HIV], training.rounds = 2", "hiv age died")]
     [TestCase($"{Describe}, inputs = [crea]", "crea")]
     [TestCase(Describe, "age crea died hiv sex x")]
     public async Task A_hospital_opens_exactly_the_columns_that_the_limits_name(string job, string columns)
@@ -284,7 +293,8 @@ public sealed class DisclosureTests : IDisposable
         await _hospitals.RunAsync(job);
 
         Assert.That(AnalysisCatalog.Create(_hospitals.Read(job)).Limits.Columns, Is.EquivalentTo(columns.Split(' ')));
-        Assert.That(_hospitals.Answers.Select(answer => answer.Columns), Is.Not.Empty.And.All.EquivalentTo(columns.Split(' ')));
+        Assert.That(
+            _hospitals.Answers.Select(answer => answer.Columns), Is.Not.Empty.And.All.EquivalentTo(columns.Split(' ')));
     }
 
     [Test]
@@ -348,6 +358,7 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(atHospitals.Message, Does.StartWith("FA-2076").And.Contains(cause));
         Assert.That(simulated.Message, Is.EqualTo(atHospitals.Message));
         Assert.That((atHospitals.ExitCode, simulated.ExitCode), Is.EqualTo((ExitCode.Refused, ExitCode.Refused)));
-        Assert.That(_hospitals.Answers.Select(answer => answer.Question), Is.EqualTo(Enumerable.Repeat(nameof(GroupSizesQuestion), 3)));
+        Assert.That(_hospitals.Answers.Select(answer => answer.Question),
+            Is.EqualTo(Enumerable.Repeat(nameof(GroupSizesQuestion), 3)));
     }
 }

@@ -22,7 +22,8 @@ namespace FedActors.TestKit;
 /// </summary>
 /// <param name="name">Jobs are named NAME.JOB at the nodes.</param>
 /// <param name="hospitals">Null: the hospitals that are members when the study is first needed.</param>
-public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, string[]? hospitals = null, string dataset = "ward")
+public sealed class OpenStudy(
+    Office office, string name = OpenStudy.Usual, string[]? hospitals = null, string dataset = "ward")
 {
     public const string Usual = "study";
 
@@ -37,7 +38,9 @@ public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, stri
     /// <summary>A job's name at the nodes.</summary>
     public string Qualify(string job) => $"{name}.{job}";
 
-    /// <summary>Approves the study at one of its hospitals, and takes the snapshot. A second call changes nothing.</summary>
+    /// <summary>
+    /// Approves the study at one of its hospitals, and takes the snapshot. A second call changes nothing.
+    /// </summary>
     /// <param name="nodeFile">Nothing happens for a hub, or for a hospital that is not in the study.</param>
     public void Approve(string nodeFile)
     {
@@ -48,13 +51,15 @@ public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, stri
         var book = new StudyBookFile(node.Data);
         if (book.Read().FindStudy(name) is { Decisions.IsEmpty: false })
             return;
-        book.Write(known => known.FindStudy(name) is null ? new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) : null);
+        book.Write(known =>
+            known.FindStudy(name) is null ? new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) : null);
         new DataOfficer(node, "officer", TimeProvider.System).Approve(name, UnplannedJobs, acceptsDifference: true);
     }
 
     /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
     public Task ProposeAsync() => SendAsync((_, _) =>
-        Task.FromResult<OperatorRequest>(new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options))));
+        Task.FromResult<OperatorRequest>(
+            new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options))));
 
     /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>
     /// <exception cref="FaultException">The hub has refused the job, or the job has failed at once.</exception>
@@ -65,7 +70,9 @@ public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, stri
             await new Researcher(hub, terminal).SignJobAsync(name, jobFile, text: null, CancellationToken.None));
     }
 
-    /// <summary>Signs a job's file, for a test that tells the scheduler itself. Call <see cref="ProposeAsync"/> first.</summary>
+    /// <summary>
+    /// Signs a job's file, for a test that tells the scheduler itself. Call <see cref="ProposeAsync"/> first.
+    /// </summary>
     public Scheduling.Submit SignJob(string jobFile)
     {
         using var person = office.Open(LocalFederation.Researcher);
@@ -77,7 +84,8 @@ public sealed class OpenStudy(Office office, string name = OpenStudy.Usual, stri
         using var person = office.Open(LocalFederation.Researcher);
         var members = office.Federation.State.List.Members.Where(member => member.Role == Role.Hospital);
         var ids = (hospitals ?? members.Select(member => member.Name)).Select(hospital => new HospitalId(hospital));
-        var plan = new StudyPlan(name, "A test.", "", DateOnly.MaxValue, [person.Name], [.. ids.Order()], dataset, ["*"],
+        var plan = new StudyPlan(
+            name, "A test.", "", DateOnly.MaxValue, [person.Name], [.. ids.Order()], dataset, ["*"],
             Jobs: [], new PrivacyBudget(1000, 0.1));
         return SignedStudy.Sign(person.Roster.Federation, plan, person.Name, person.SiteKey);
     }

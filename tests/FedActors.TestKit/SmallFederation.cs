@@ -235,7 +235,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             connection.Open();
         using var command = connection.CreateCommand();
         command.CommandText =
-            $"SELECT bytes FROM blobs JOIN models USING (sha256) WHERE journal = 'result-coordinator-{Study.Qualify(job)}'";
+            "SELECT bytes FROM blobs JOIN models USING (sha256) WHERE journal = "
+                + $"'result-coordinator-{Study.Qualify(job)}'";
         return command.ExecuteScalar() is byte[] bytes ? JobResult.Parse(bytes) : null;
     }
 

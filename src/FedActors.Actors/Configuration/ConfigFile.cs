@@ -4,7 +4,9 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Actors.Configuration;
 
-/// <summary>Checks a node, job, study, policy or dictionary file. The file's only section tells which of them it is.</summary>
+/// <summary>
+/// Checks a node, job, study, policy or dictionary file. The file's only section tells which of them it is.
+/// </summary>
 public static class ConfigFile
 {
     /// <summary>Checks the whole file.</summary>

@@ -80,6 +80,7 @@ public static class FederationJob
         if (plan.Dictionary.IsEmpty)
             yield return new Fault(FaultNumber.JobNotForFederation, "The job has no dictionary.",
                 $"{path}: job.dictionary",
-                "Write dictionary = FILE. 'fedactors datasets show NAME --write FILE' fetches the hospitals' dictionary.");
+                "Write dictionary = FILE. 'fedactors datasets show NAME --write FILE' fetches "
+                    + "the hospitals' dictionary.");
     }
 }

@@ -27,8 +27,10 @@ public static class StudyFile
         var plan = new StudyPlan(
             study.Filled("name", "The name is empty.", "Name the study."),
             study.Filled("purpose", "The purpose is empty.", "Tell the data officers what the study asks."),
-            study.Text("ethics", ""), ReadDay(study, "ends"), [.. ReadList(study, "people").Order(StringComparer.Ordinal)],
-            ReadHospitals(study), study.Filled("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
+            study.Text("ethics", ""), ReadDay(study, "ends"),
+            [.. ReadList(study, "people").Order(StringComparer.Ordinal)],
+            ReadHospitals(study),
+            study.Filled("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
             ReadList(study, "columns"), Jobs: [], ReadBudget(study));
         var files = study.Texts("jobs").Select(file => Path.Combine(study.Folder, file)).ToList();
         study.Done();
@@ -54,9 +56,11 @@ public static class StudyFile
     private static DateOnly ReadDay(HoconReader study, string key)
     {
         var text = study.Text(key);
-        var isDay = DateOnly.TryParseExact(text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day);
+        var isDay = DateOnly.TryParseExact(
+            text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day);
         if (!isDay && !study.IsFaulty(key))
-            study.Report(FaultNumber.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
+            study.Report(
+                FaultNumber.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
         return day;
     }
 

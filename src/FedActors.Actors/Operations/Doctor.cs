@@ -311,7 +311,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         NodePlan plan, HospitalPlan hospital, MemberIdentity? identity, bool isRunning)
     {
         var patients = CheckDatasets(plan);
-        var book = Check("studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
+        var book = Check(
+            "studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in book?.Studies ?? [])
             CheckStudy(plan, study);
         foreach (var note in patients?.Notes ?? [])
@@ -366,8 +367,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             foreach (var dataset in loaded.Datasets)
             {
                 if (dataset.Faults.IsEmpty)
-                    Add("patients", $"{dataset.Trained} available for training in dataset {dataset.Name} today. A study "
-                        + "uses the snapshot of its approval");
+                    Add("patients", $"{dataset.Trained} available for training in dataset {dataset.Name} today. A "
+                        + "study uses the snapshot of its approval");
                 else
                     Fail("patients", dataset.Faults);
             }
@@ -448,11 +449,13 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyBook? book, bool isRunning)
     {
-        var policy = Check("policy file", () => PolicyFile.Read(files.Policy), read => $"for the patients of '{read.Scope}'");
+        var policy = Check(
+            "policy file", () => PolicyFile.Read(files.Policy), read => $"for the patients of '{read.Scope}'");
         if (policy is null)
             return;
         // Only jobs with noise use the nominal number.
-        if (patients is { Trained: > 0 } && !policy.Modes.IsEmpty && policy.Misjudges(patients.Trained) is { } misjudged)
+        if (patients is { Trained: > 0 } && !policy.Modes.IsEmpty
+            && policy.Misjudges(patients.Trained) is { } misjudged)
             Add("policy file", Health.Warn, misjudged.What, misjudged.Number, misjudged.Fix);
         // A running node holds the ledger's lock, so the ledger is only read then.
         Check("privacy ledger", () =>

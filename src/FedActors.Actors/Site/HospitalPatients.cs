@@ -45,10 +45,12 @@ public sealed class HospitalPatients
         return new HospitalPatients(open([.. datasets], programs, key, LocateSnapshots(plan)), key, isNew);
     }
 
-    public static SnapshotFolder LocateSnapshots(NodePlan plan) => new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
+    public static SnapshotFolder LocateSnapshots(NodePlan plan) =>
+        new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
 
     /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
-    /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last start.</exception>
+    /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last
+    /// start.</exception>
     public static byte[] ReadKey(NodePlan plan)
     {
         var key = KeyOf(plan, out var isNew);

@@ -12,7 +12,9 @@ public sealed record OptOutList(IReadOnlySet<string> Ids)
 {
     /// <summary>Names the list; default if it is empty.</summary>
     public Digest Hash =>
-        Ids.Count == 0 ? default : Digest.Of(Encoding.UTF8.GetBytes(string.Join('\n', Ids.Order(StringComparer.Ordinal))));
+        Ids.Count == 0
+            ? default
+            : Digest.Of(Encoding.UTF8.GetBytes(string.Join('\n', Ids.Order(StringComparer.Ordinal))));
 
     /// <exception cref="FaultException">FA-8115: the file cannot be read.</exception>
     public static OptOutList Read(NodePlan node)
@@ -37,7 +39,8 @@ public sealed record OptOutList(IReadOnlySet<string> Ids)
         try
         {
             return Read(node).Hash == approval.OptOuts ? null : new Fault(FaultNumber.OptOutsUnusable,
-                "The list of opt-outs has changed since the snapshot. The study's jobs still read the former patients.", "",
+                "The list of opt-outs has changed since the snapshot. The study's jobs still read the former patients.",
+                "",
                 $"To apply the list, run 'fedactors study renew {approval.Study} --config {node.File}'.");
         }
         catch (FaultException e)

@@ -36,12 +36,14 @@ public static class StartedSettings
         return changed.Where(key => !IsFollowed(key)).Order(StringComparer.Ordinal);
     }
 
-    private static bool IsFollowed(string key) => Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
+    private static bool IsFollowed(string key) =>
+        Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
         || key.Split('.') is ["node", "hospital", "trainers", _, "sha256" or "start"];
 
     private static List<KeyValuePair<string, string>> ReadValues(string file)
     {
-        var text = HoconStructure.ReadFile(file, FaultNumber.NodeFileUnreadable, "Run this as the user that runs the node.");
+        var text = HoconStructure.ReadFile(
+            file, FaultNumber.NodeFileUnreadable, "Run this as the user that runs the node.");
         return [.. Flatten("node", HoconReader.Of(JobFile.Parse(text, file), "node", file, []).ToTree())];
     }
 

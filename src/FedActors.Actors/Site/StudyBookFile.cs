@@ -7,7 +7,7 @@ namespace FedActors.Actors.Site;
 
 //  Book of studies
 //      The folder "studies" holds one JSON file for each event: 000001.json, 000002.json, ... A file never changes.
-//  Writers:  the node, and the officer's commands. Each holds the folder's lock from its decision until its file exists.
+//  Writers:  the node, and the officer's commands. Each holds the folder's lock until its file exists.
 //  Readers:  need no lock. They look for the next file, which costs one system call. So the node can look before
 //            every message, and a decision counts at once, without a restart.
 
@@ -92,10 +92,11 @@ public sealed class StudyBookFile(string data) : IStoredBook
         }
         catch (UnauthorizedAccessException)
         {
-            return Describe("This user may not read it.", $"Give the node's user all of its data: chown -R USER {data}");
+            return Describe(
+                "This user may not read it.", $"Give the node's user all of its data: chown -R USER {data}");
         }
-        catch (Exception e) when (e is IOException or JsonException or InvalidOperationException or NotSupportedException
-            or ArgumentException or FormatException)
+        catch (Exception e) when (e is IOException or JsonException or InvalidOperationException
+            or NotSupportedException or ArgumentException or FormatException)
         {
             return Describe("A file is damaged, or of another version.", "Restore it from a backup.");
         }

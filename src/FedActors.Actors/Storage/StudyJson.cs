@@ -26,7 +26,8 @@ public static class StudyJson
         Converters =
         {
             new JsonText<Digest>(digest => $"{digest}", text => new Digest(Convert.FromHexString(text))),
-            new JsonText<Signature>(one => Convert.ToHexStringLower(one.Span), text => new Signature(Convert.FromHexString(text))),
+            new JsonText<Signature>(
+                one => Convert.ToHexStringLower(one.Span), text => new Signature(Convert.FromHexString(text))),
             new JsonText<string>(text => text, text => text),
             new JsonText<HospitalId>(hospital => $"{hospital}", text => new HospitalId(text)),
         },

@@ -60,8 +60,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     /// <summary>The query's column patient; null if it has none.</summary>
     internal Column? PatientIds { get; private init; }
 
-    /// <summary>For each row, its patient's <see cref="KeyedHoldout.Place(IReadOnlyList{string})">place</see>. Null if the
-    /// column held_out decides.</summary>
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.Place(IReadOnlyList{string})">place</see>. Null if
+    /// the column held_out decides.</summary>
     public Lazy<double[]>? Places { get; private init; }
 
     /// <summary>What the user should know, one sentence each.</summary>

@@ -29,7 +29,8 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     public ValueTask CloseAsync() => new(Close());
 
     /// <summary>A simulated hospital has only these rows.</summary>
-    public ValueTask<IJobData> OpenAsync(Core.Jobs.JobPlan job, Core.Identity.Digest snapshot, CancellationToken stop) => new(this);
+    public ValueTask<IJobData> OpenAsync(
+        Core.Jobs.JobPlan job, Core.Identity.Digest snapshot, CancellationToken stop) => new(this);
 
     public ValueTask DisposeAsync() => Trainer.DisposeAsync();
 }

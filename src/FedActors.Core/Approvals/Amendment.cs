@@ -37,5 +37,6 @@ public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry ent
         }
     }
 
-    private IEnumerable<StudyEvent.JobBegun> ListBegun() => study.Jobs.Select(job => job.Begun).OfType<StudyEvent.JobBegun>();
+    private IEnumerable<StudyEvent.JobBegun> ListBegun() =>
+        study.Jobs.Select(job => job.Begun).OfType<StudyEvent.JobBegun>();
 }

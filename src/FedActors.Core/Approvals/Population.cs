@@ -14,7 +14,8 @@ public sealed record Population(string Scope, Digest Ledger)
     /// <summary>FA-8113 if this ledger belongs to another population; else null.</summary>
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
         FaultNumber.PopulationChanged,
-        $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. So no job with noise runs.",
+        $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. "
+            + "So no job with noise runs.",
         "node.hospital.privacy.ledger",
         "Put the former ledger back. If these really are other patients, the data officer records this with "
             + "'fedactors privacy new-population'.");

@@ -9,8 +9,8 @@ public sealed record StudyBook
 {
     public static StudyBook Empty { get; } = new();
 
-    /// <summary>Why the book cannot be read; null if it can. A missing entry could be a withdrawal. So the hospital then
-    /// releases nothing.</summary>
+    /// <summary>Why the book cannot be read; null if it can. A missing entry could be a withdrawal. So the hospital
+    /// then releases nothing.</summary>
     public Fault? Damage { get; init; }
 
     /// <summary>Null if the hospital has never had a ledger.</summary>

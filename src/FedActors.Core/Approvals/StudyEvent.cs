@@ -37,7 +37,8 @@ public abstract record StudyEvent(DateTimeOffset At)
     public sealed record JobDecided(DateTimeOffset At, string Job, string Officer, bool IsApproved, string Reason)
         : StudyEvent(At);
 
-    /// <summary>The job is about to read patients for the first time. From now on, it has only this plan and these rows.
+    /// <summary>The job is about to read patients for the first time.
+    /// From now on, it has only this plan and these rows.
     /// </summary>
     /// <param name="Plan">The hash of the plan as the hub has completed it.</param>
     /// <param name="Cost">What the job takes from the study's budget, beyond the planned jobs.</param>

@@ -15,8 +15,8 @@ public sealed record StudyJob(JobPlan Plan, Disclosure Limits, PrivacyBudget Cos
     public bool HasNoise => Plan.Privacy.Mode != PrivacyMode.Off;
 
     /// <summary>Whether an offered plan is this job. The hub completes a plan in only two ways. It adds the hospitals'
-    /// public numbers of patients to a job with noise. And a job that starts from an earlier job gets that job's weights,
-    /// and the centres and scales that belong to them.</summary>
+    /// public numbers of patients to a job with noise. And a job that starts from an earlier job gets that job's
+    /// weights, and the centres and scales that belong to them.</summary>
     public bool Explains(JobPlan offered)
     {
         var expected = Plan;

@@ -41,7 +41,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return answer;
         var study = book.GetStudy(job).Plan;
         if (!Read(job).Explains(offer.Plan))
-            return Refuse(job, FaultNumber.OfferNotSigned, $"The offered plan is not the job that {job.Signed.Author} signed.");
+            return Refuse(
+                job, FaultNumber.OfferNotSigned, $"The offered plan is not the job that {job.Signed.Author} signed.");
         if (offer.Cohort.Except(study.Hospitals).Any())
             return Refuse(job, FaultNumber.OfferNotSigned, "The offer invites hospitals that are not in the study.");
         if (job.Begun is { } begun && begun.Plan != offer.PlanHash)
@@ -63,7 +64,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     /// <param name="plan">The hash of the offered plan.</param>
     public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
     {
-        var begun = new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot, Cost: default, IsAllowance: false);
+        var begun = new StudyEvent.JobBegun(
+            site.Now, job.Name, plan, GrantPermit(job).Snapshot, Cost: default, IsAllowance: false);
         return FindAmendment(job) is { } amendment
             ? begun with { Cost = Read(job).Cost, IsAllowance = amendment.UsesAllowance }
             : begun;
@@ -89,7 +91,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             Verdict.Pending =>
                 new Answer(hash, verdict, "The study waits for the data officer.", FaultNumber.ApprovalPending),
             Verdict.Refused =>
-                new Answer(hash, verdict, $"The data officer has refused the study. {reason}", FaultNumber.ApprovalRefused),
+                new Answer(
+                    hash, verdict, $"The data officer has refused the study. {reason}", FaultNumber.ApprovalRefused),
             Verdict.Withdrawn =>
                 new Answer(hash, verdict, $"The hospital has left the study. {reason}", FaultNumber.ApprovalRefused),
             _ => new Answer(hash, verdict, $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", FaultNumber.StudyEnded),
@@ -107,7 +110,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with patients that the hospital has since "
                 + "replaced. A job of another name gets the new ones.");
         if (site.PolicyFault is not null)
-            return Wait(job, FaultNumber.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+            return Wait(
+                job, FaultNumber.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
         try
         {
             return JudgeNoise(job, study) ?? JudgeAmendment(job, study) ?? Approve(job);
@@ -129,7 +133,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Wait(job, FaultNumber.PopulationChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         if (study.Approval!.Patients > site.MostPatients)
-            return Wait(job, FaultNumber.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
+            return Wait(
+                job, FaultNumber.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
         return null;
     }
 
@@ -141,7 +146,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Refuse(job, FaultNumber.StudyBudgetSpent,
                 $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
         return amendment.NeedsDecision
-            ? Wait(job, FaultNumber.ApprovalPending, "The study has not planned this job, so it waits for the data officer.")
+            ? Wait(job, FaultNumber.ApprovalPending,
+                "The study has not planned this job, so it waits for the data officer.")
             : null;
     }
 

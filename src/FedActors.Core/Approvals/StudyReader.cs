@@ -26,7 +26,8 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
     private readonly ConcurrentDictionary<(Digest Study, Digest Text), StudyJob> _jobs = new();
 
     /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
-    public static bool IsName(string name) => HospitalId.IsPlain(name) && name.Length <= LongestName && !name.Contains('.');
+    public static bool IsName(string name) =>
+        HospitalId.IsPlain(name) && name.Length <= LongestName && !name.Contains('.');
 
     /// <summary>Whether all these costs together fit the study's budget.</summary>
     public static bool CanPay(StudyPlan study, IReadOnlyCollection<PrivacyBudget> costs)
@@ -49,7 +50,8 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
         if (FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
         var plan = study.Plan;
-        var jobs = plan.Jobs.Select((text, index) => ReadJob(study, text, $"study.jobs, job {index + 1}")).ToImmutableArray();
+        var jobs = plan.Jobs.Select((text, index) => ReadJob(study, text, $"study.jobs, job {index + 1}"))
+            .ToImmutableArray();
         if (jobs.CountBy(job => job.Plan.ShortName).FirstOrDefault(name => name.Value > 1).Key is { } twice)
             throw new FaultException(new Fault(FaultNumber.DuplicateName, $"Two planned jobs have the name '{twice}'.",
                 "study.jobs", "Give each job its own name."));
@@ -60,7 +62,9 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
         return jobs;
     }
 
-    /// <summary>Whether the study has planned exactly this job. Comments and layout of the text do not matter.</summary>
+    /// <summary>
+    /// Whether the study has planned exactly this job. Comments and layout of the text do not matter.
+    /// </summary>
     /// <inheritdoc cref="ReadPlanned" path="/exception"/>
     public bool IsPlanned(SignedStudy study, StudyJob job) =>
         ReadPlanned(study).Any(planned => PlanHash.Of(planned.Plan) == PlanHash.Of(job.Plan));
@@ -76,16 +80,19 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
                 yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
         }
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
-            yield return OutOfRange("people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
+            yield return OutOfRange(
+                "people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
         if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
             yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
         if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
-            yield return OutOfRange("columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
+            yield return OutOfRange(
+                "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
         if (plan.Jobs.Length > MostPlanned)
             yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
         if (plan.Length > LongestStudy)
             yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
-        if (plan.Budget is { } budget && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
+        if (plan.Budget is { } budget
+            && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
             yield return OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1.");
     }
 
@@ -99,7 +106,8 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
             throw new FaultException(new Fault(FaultNumber.ValueOutOfRange, $"'{job.Plan.Name}' is too long.",
                 $"{where}: job.name", "The names of study and job may have 63 characters together."));
         if (job.Plan.Dataset != study.Dataset)
-            throw Exceed($"The job reads the dataset '{job.Plan.Dataset}', but its study has '{study.Dataset}'.", "dataset");
+            throw Exceed(
+                $"The job reads the dataset '{job.Plan.Dataset}', but its study has '{study.Dataset}'.", "dataset");
         if (job.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
             throw Exceed($"The job reads columns that its study does not list: {string.Join(", ", others)}.", "inputs");
         if (job.HasNoise && study.Budget is null)

@@ -162,7 +162,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
                 _notes.Clear();
                 if (PlanRules.FaultOf(task.Offer.Plan) is { } faulty)
                     return new Readiness(faulty, 1);
-                _job = new OpenJob(task.Offer.PlanHash, snapshot, await site.Data.OpenAsync(task.Offer.Plan, snapshot, default));
+                _job = new OpenJob(
+                    task.Offer.PlanHash, snapshot, await site.Data.OpenAsync(task.Offer.Plan, snapshot, default));
             }
             var readiness = task.Round.Step is SumStep sum
                 ? _job.Data.Check(sum.Question)

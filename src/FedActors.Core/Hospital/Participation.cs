@@ -256,7 +256,9 @@ internal sealed class Participation : IDisposable
     public void Dispose() => EndAttempt();
 
     private Request? FindOpenRequest() =>
-        _state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready ? _request : _question ?? _models.Pending;
+        _state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready
+            ? _request
+            : _question ?? _models.Pending;
 
     // The masker owns the session while it works. Whatever depends on the next model waits for that model.
     private bool MustWait(object message) => message switch

@@ -58,7 +58,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                     ifAllBegin = ifAllBegin.Apply(judge.Begin(job, plan: default));
                 else
                     answer = new Answer(request, Verdict.Pending,
-                        "The rest of the study's budget or allowance is kept for an earlier job.", FaultNumber.ApprovalPending);
+                        "The rest of the study's budget or allowance is kept for an earlier job.",
+                        FaultNumber.ApprovalPending);
             }
             TellOfficer(book, answer);
             yield return answer;
@@ -80,21 +81,24 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
-            // Reading a long text is slow, and a withdrawal must not wait for it. The reader remembers what it has read.
+            // Reading a long text is slow, and a withdrawal must not wait for it.
+            // The reader remembers what it has read.
             if (admit(_studies.Book.Read()) is null)
                 return null;
             StudyEvent? written = null;
             _studies.Book.Write(book => written = admit(book));
             if (written is StudyEvent.StudyReceived { Study: var study })
                 log(new Effect.Log(Severity.Warning, "Study {Study} of {Person} waits for the data officer. Run "
-                    + "'fedactors study show {Again} --config NODE.conf'", [study.Plan.Name, study.Author, study.Plan.Name]));
+                    + "'fedactors study show {Again} --config NODE.conf'",
+                        [study.Plan.Name, study.Author, study.Plan.Name]));
             return null;
         }
         catch (FaultException e)
         {
             var answer = Explain(request, e.Faults[0]);
             if (IsNews(answer))
-                log(new Effect.Log(Severity.Warning, "A request from the hub is not kept: {Fault}", [PeerText.Safe($"{e.Faults[0]}")]));
+                log(new Effect.Log(Severity.Warning, "A request from the hub is not kept: {Fault}",
+                    [PeerText.Safe($"{e.Faults[0]}")]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
     }
@@ -140,7 +144,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             throw Refuse(FaultNumber.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
         var name = _studies.Reader.ReadJob(study.Signed, job.Text, "job").Plan.Name;
         if (known is null && book.FindJob(name) is not null)
-            throw Refuse(FaultNumber.JobRunsOnce, "This hospital knows another job with this name.", "Give the job another name.");
+            throw Refuse(FaultNumber.JobRunsOnce, "This hospital knows another job with this name.",
+                "Give the job another name.");
         if (!study.WasApproved)
             RequireRoom(book, study.Signed.Author);
         if (known is null && study.Jobs.Count >= MostJobs)
@@ -151,7 +156,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private static void RequireRoom(StudyBook book, string author)
     {
         var unapproved = book.Studies.Where(study => study.Signed.Author == author && !study.WasApproved);
-        var texts = unapproved.SelectMany(study => study.Jobs.Select(job => job.Signed.Text.Length).Append(study.Plan.Length));
+        var texts = unapproved.SelectMany(
+            study => study.Jobs.Select(job => job.Signed.Text.Length).Append(study.Plan.Length));
         if (texts.Sum(length => (long)Math.Max(length, LeastSize)) >= MostUnapproved)
             throw Refuse(FaultNumber.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }
@@ -160,5 +166,6 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         "No researcher in this hospital's members file has signed the request.",
         "If this goes on, the hub may have altered it. Tell the federation's office.");
 
-    private static FaultException Refuse(FaultNumber number, string what, string fix) => new(new Fault(number, what, "", fix));
+    private static FaultException Refuse(FaultNumber number, string what, string fix) =>
+        new(new Fault(number, what, "", fix));
 }

@@ -5,8 +5,8 @@ using FedActors.Core.Rounds;
 
 namespace FedActors.Core.Hub;
 
-/// <summary>The hospitals that a job may invite. The scheduler and the coordinator must agree on when a round can begin.
-/// So both ask here.</summary>
+/// <summary>The hospitals that a job may invite. The scheduler and the coordinator must agree on when a round can
+/// begin. So both ask here.</summary>
 /// <param name="Members">The job's hospitals that are members now, sorted.</param>
 /// <param name="Consent">Null in a simulation.</param>
 /// <param name="Absence">Why a hospital cannot take part now; null if it can.</param>

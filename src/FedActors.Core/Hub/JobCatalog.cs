@@ -32,7 +32,8 @@ internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> f
     public JobPlan Get(ScheduledJob job) => Find(job) ?? Read(job);
 
     /// <summary>Checks a new study as its hospitals will, so that the researcher hears of a fault at once.</summary>
-    /// <exception cref="FaultException">The study has faults, or its hospitals cannot carry out a planned job.</exception>
+    /// <exception cref="FaultException">The study has faults, or its hospitals cannot carry out a planned
+    /// job.</exception>
     public void Admit(SignedStudy study, Roster roster, DateTimeOffset now)
     {
         var plan = study.Plan;
@@ -95,7 +96,8 @@ internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> f
             throw new FaultException(faults);
     }
 
-    private JobPlan ReadText(ScheduledJob job) => reader.ReadJob(findStudy(job.Signed.Study), job.Signed.Text, job.Name).Plan;
+    private JobPlan ReadText(ScheduledJob job) =>
+        reader.ReadJob(findStudy(job.Signed.Study), job.Signed.Text, job.Name).Plan;
 
     // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.
     private bool CanStartFrom(ScheduledJob? earlier, JobPlan plan)

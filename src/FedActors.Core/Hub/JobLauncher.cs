@@ -83,7 +83,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
 
     // The study's hospitals that are still members.
-    private ImmutableArray<HospitalId> Members => Study.Plan.Hospitals.RemoveAll(one => !Hospitals.Members.Contains(one));
+    private ImmutableArray<HospitalId> Members =>
+        Study.Plan.Hospitals.RemoveAll(one => !Hospitals.Members.Contains(one));
 
     /// <summary>Adds what only the memory knows.</summary>
     public Scheduling.JobView Complete(Scheduling.JobView view)
@@ -375,7 +376,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
     }
 
-    private string? ExplainAbsence(HospitalId hospital) => Hospitals.AbsenceOf(hospital) ?? Consent.ExplainAbsence(hospital);
+    private string? ExplainAbsence(HospitalId hospital) =>
+        Hospitals.AbsenceOf(hospital) ?? Consent.ExplainAbsence(hospital);
 
     private Invitation Invite(Func<HospitalId, string?> absence)
     {
@@ -396,9 +398,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
         if (lost.Count == 0 || Invite(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Ready)
             return null;
-        var reasons = lost.Order().Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
-        var rule = consent.NeedsAll ? "Every sum without noise must hold all hospitals of the study." : "The job needs them.";
-        var number = consent.Refusing.Select(one => consent.Answers[one].Number).FirstOrDefault(one => one?.IsRefusal() == true);
+        var reasons = lost.Order()
+            .Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
+        var rule = consent.NeedsAll
+            ? "Every sum without noise must hold all hospitals of the study."
+            : "The job needs them.";
+        var number = consent.Refusing.Select(one => consent.Answers[one].Number)
+            .FirstOrDefault(one => one?.IsRefusal() == true);
         return new Fault(number ?? FaultNumber.ApprovalRefused,
             $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", Consent.WithoutThem);
     }
@@ -406,7 +412,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private string? DescribeUnapproved()
     {
         var consent = Consent;
-        var others = consent.Refusing.Union(consent.Pending).Order().Select(one => $"{one} ({consent.ExplainAbsence(one)})");
+        var others = consent.Refusing.Union(consent.Pending).Order()
+            .Select(one => $"{one} ({consent.ExplainAbsence(one)})");
         return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
     }
 

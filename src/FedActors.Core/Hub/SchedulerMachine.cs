@@ -116,7 +116,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
         switch (command)
         {
             case Scheduling.IJobCommand { Job: var job } when State.Find(job) is null:
-                Refuse(sender, new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
+                Refuse(sender,
+                    new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
                 break;
             case Scheduling.Propose propose:
                 Propose(propose.Study, sender);

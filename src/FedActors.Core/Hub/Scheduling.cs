@@ -34,14 +34,16 @@ public static class Scheduling
     /// <param name="Answers">A hospital without an entry has not answered since the hub's start.</param>
     /// <param name="Away">The hospitals that could not be asked now. Their answers may be old.</param>
     public sealed record StudyView(
-        SignedStudy Study, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers, ImmutableArray<HospitalId> Away);
+        SignedStudy Study, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers,
+        ImmutableArray<HospitalId> Away);
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
     public sealed record DatasetsWanted;
 
     /// <summary>Scheduler → requester.</summary>
     /// <param name="Silent">The hospitals that have not listed their datasets since the hub's start.</param>
-    public sealed record Datasets(ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
+    public sealed record Datasets(
+        ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
 
     /// <summary>Operator → scheduler. Stores the weights that a job will start from. Answered by
     /// <see cref="BlobProtocol.Stored"/> or <see cref="BlobProtocol.Failed"/>.</summary>

@@ -141,7 +141,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         {
             var signed = launcher.Job.Signed;
             var hospitals = scheduler.State.FindStudy(signed.Study)!.Plan.Hospitals;
-            awaited.UnionWith(hospitals.Where(hospital => !launcher.IsActive || !FindPartner(hospital).Has(signed.Hash)));
+            awaited.UnionWith(
+                hospitals.Where(hospital => !launcher.IsActive || !FindPartner(hospital).Has(signed.Hash)));
         }
         awaited.IntersectWith(Hospitals.Members);
         return awaited;
@@ -192,7 +193,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     private void Dismiss(HospitalId hospital, Func<Visitor, bool> isAnswered)
     {
-        foreach (var visitor in _visitors.Where(visitor => visitor.Awaited.ContainsKey(hospital) && isAnswered(visitor)))
+        foreach (var visitor in _visitors.Where(visitor => visitor.Awaited.ContainsKey(hospital)
+            && isAnswered(visitor)))
             visitor.Awaited.Remove(hospital);
         AnswerVisitors();
     }
@@ -218,7 +220,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private Scheduling.StudyView Describe(SignedStudy study)
     {
         var answered = study.Plan.Hospitals.Where(hospital => FindPartner(hospital).Answers.ContainsKey(study.Hash));
-        var answers = answered.ToImmutableDictionary(hospital => hospital, hospital => _partners[hospital].Answers[study.Hash]);
+        var answers = answered.ToImmutableDictionary(
+            hospital => hospital, hospital => _partners[hospital].Answers[study.Hash]);
         return new Scheduling.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached));
     }
 
@@ -231,7 +234,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     /// <summary>A person who waits for new answers.</summary>
     /// <param name="Awaited">The number of the question that each hospital still has to answer.</param>
-    private sealed record Visitor(Peer Asker, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
+    private sealed record Visitor(
+        Peer Asker, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
 
     /// <summary>What one hospital was asked, and what it has said.</summary>
     private sealed class Partner

@@ -48,7 +48,8 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
             Scale = open.Target.Scale ?? Target.Scale,
             Kind = open.Target.Kind ?? Target.Kind,
         };
-        var hasTarget = Target.Columns.SequenceEqual(open.Target.Columns) && !Target.Classes.Except(target.Classes).Any()
+        var hasTarget = Target.Columns.SequenceEqual(open.Target.Columns)
+            && !Target.Classes.Except(target.Classes).Any()
             && (Target.Kind, Target.Centre, Target.Scale) == (target.Kind, target.Centre, target.Scale);
         var wanted = open.Inputs.ToLookup(input => input.Column);
         return hasTarget && Inputs.All(input => wanted[input.Column].Any(asked => Completes(input, asked)));

@@ -40,7 +40,9 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})"/>
     public bool[] HoldsOut(UInt128[] rows) => HoldsOut(Draw("holdout-row", rows));
 
-    /// <summary>A number from 0 to 1 for each patient. Every <see cref="Share"/> above it holds the patient out.</summary>
+    /// <summary>
+    /// A number from 0 to 1 for each patient. Every <see cref="Share"/> above it holds the patient out.
+    /// </summary>
     /// <inheritdoc cref="HoldsOut(IReadOnlyList{string})" path="/param"/>
     public double[] Place(IReadOnlyList<string> patients) => Array.ConvertAll(Draw("holdout", patients), Place);
 

@@ -189,7 +189,8 @@ public sealed class PrivacyLedger
         const double Rounding = 1 + 1e-9;
         if (request.JobDelta is not { } most)
             return false;
-        var granted = Grants.Where(grant => grant.Job == request.Job && grant.Counts).Sum(grant => grant.Terms.Cost.Delta);
+        var granted = Grants.Where(grant => grant.Job == request.Job && grant.Counts)
+            .Sum(grant => grant.Terms.Cost.Delta);
         return granted > 0 && granted + request.Terms.Cost.Delta > most * Rounding;
     }
 
@@ -293,7 +294,8 @@ public sealed class PrivacyLedger
         ImmutableDictionary<(string, Digest), long>? newest = null, ImmutableList<PrivacyBudget>? reconciled = null,
         PrivacyFilter? spent = null, LedgerHead? contradiction = null, long? reconciledAt = null,
         PrivacyBudget? limit = null) => new(
-            Origin, Scope, Rule, limit ?? Limit, new LedgerHead(record.Sequence, record.Hash, spent?.Spent ?? Head.Spent),
+            Origin, Scope, Rule, limit ?? Limit,
+            new LedgerHead(record.Sequence, record.Hash, spent?.Spent ?? Head.Spent),
             grants ?? _grants, newest ?? _newest, reconciled ?? _reconciled, spent ?? _spent,
             reconciledAt is null ? contradiction ?? Contradiction : null, reconciledAt ?? ReconciledAt);
 

@@ -44,7 +44,8 @@ public sealed record RoundPrivacy(
 
     /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>
     public PrivacyRefusal? Try(ChargeRequest request) =>
-        Ledger.Refusal ?? (Ledger.Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow()) as LedgerDecision.Refused)?.Reason;
+        Ledger.Refusal
+            ?? (Ledger.Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow()) as LedgerDecision.Refused)?.Reason;
 
     /// <summary>Stores the charge, if the ledger accepts it.</summary>
     public LedgerDecision Charge(ChargeRequest request) => Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());

@@ -40,7 +40,8 @@ public abstract record Invitation
     public static Invitation OfAll(JobPlan plan, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         if (NameAbsent(members, absence) is { Length: > 0 } absent)
-            return new Blocked(FaultNumber.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
+            return new Blocked(
+                FaultNumber.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
         return Of(plan.NeedingAll(members), round: 1, members, absence);
     }
 

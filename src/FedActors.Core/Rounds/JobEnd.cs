@@ -28,8 +28,8 @@ public static class JobEnd
                     + "this hub's journal is older than what they remember.", "",
                 plan.IsExactFit ? "Submit the job under another name."
                 : failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
-                : $"Submit the job under another name with start-from = {plan.ShortName}: it goes on from the newest model "
-                    + "that this hub has.");
+                : $"Submit the job under another name with start-from = {plan.ShortName}: it goes on from the newest "
+                    + "model that this hub has.");
         if (failed.Number != FaultNumber.JournalFailed && attempts < plan.Cohort.Attempts)
             return null;
         return new Fault(failed.Number, $"{round} {failed.Reason}", failed.Number switch

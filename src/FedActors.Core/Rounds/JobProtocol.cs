@@ -40,7 +40,9 @@ public static class JobProtocol
         /// now.</summary>
         public DateTimeOffset? SubmittedAt { get; init; }
 
-        /// <summary>The hospitals' answers when the job was started. Null in a simulation, which has no studies.</summary>
+        /// <summary>
+        /// The hospitals' answers when the job was started. Null in a simulation, which has no studies.
+        /// </summary>
         public Consent? Consent { get; init; }
 
         /// <summary>Whether hospitals say that they are ready before they compute or pay. A simulation's hospitals all

@@ -44,10 +44,11 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
 
     /// <summary>Whether the hospital's own rules or data do not allow the job.</summary>
     public bool IsRefusal =>
-        Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap or DropReason.NotApproved;
+        Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
+            or DropReason.NotApproved;
 
-    /// <summary>Whether officer, policy or ledger refused. Only a person at the hospital can change that answer, so later
-    /// rounds do not ask. Data, programs and pending approvals are checked again in each round.</summary>
+    /// <summary>Whether officer, policy or ledger refused. Only a person at the hospital can change that answer, so
+    /// later rounds do not ask. Data, programs and pending approvals are checked again in each round.</summary>
     public bool IsLasting => Reason switch
     {
         DropReason.Refused => Number == FaultNumber.SecureSumsRequired,

@@ -46,8 +46,8 @@ public static class RoundSummary
         if (uninvited.Count == 0 || result.Plan!.Cohort.Fraction < 1)
             return result;
         return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these hospitals: "
-            + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had not "
-            + "approved it.");
+            + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
+            + "not approved it.");
     }
 
     private static string NameSome(HashSet<string> hospitals)

@@ -204,8 +204,8 @@ public sealed class HospitalMasking : IDisposable
             : Ignore(AbortCode.BadSignature, "the request is not signed by the coordinator"));
 
     /// <summary>
-    /// Signs the survivor set: only one in each session. Without noise, the hospital's own rule may allow only the whole
-    /// cohort.
+    /// Signs the survivor set: only one in each session. Without noise, the hospital's own rule may allow only the
+    /// whole cohort.
     /// </summary>
     public MaskingDecision Receive(Survivors message)
     {
@@ -352,7 +352,8 @@ public sealed class HospitalMasking : IDisposable
         if (missing.IsEmpty)
             return null;
         return new Refusal(AbortCode.LedgerConflict, missing,
-            $"without noise, this hospital signs only a sum of all invited hospitals; missing: {string.Join(", ", missing)}");
+            "without noise, this hospital signs only a sum of all invited hospitals; missing: "
+                + $"{string.Join(", ", missing)}");
     }
 
     private MaskingDecision.Rejected? Unfit(FromCoordinator message)

@@ -69,7 +69,8 @@ public abstract record MaskingEvent(Digest Session)
     /// <param name="Parameters">The hashes of all models that this hospital has computed.</param>
     public sealed record Snapshot(
         ImmutableArray<SignedLedgerHead> Ledgers, ImmutableArray<ModelKnown> Models, ImmutableArray<Digest> Parameters,
-        ImmutableArray<LastMasked> Attempts, ImmutableArray<MaskedReady> Masked, ImmutableArray<SurvivorSetSigned> Signed,
+        ImmutableArray<LastMasked> Attempts, ImmutableArray<MaskedReady> Masked,
+        ImmutableArray<SurvivorSetSigned> Signed,
         ImmutableArray<SharesReleased> Released) : MaskingEvent(default(Digest));
 }
 

@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace FedActors.Core.Studies;
 
-/// <summary>Writes a value as a JSON string. Null, or a text that <paramref name="read"/> refuses, is malformed JSON.</summary>
+/// <summary>
+/// Writes a value as a JSON string. Null, or a text that <paramref name="read"/> refuses, is malformed JSON.
+/// </summary>
 public sealed class JsonText<T>(Func<T, string> write, Func<string, T> read) : JsonConverter<T>
 {
     public override bool HandleNull => true;

@@ -10,7 +10,8 @@ namespace FedActors.Core.Studies;
 /// <param name="Ends">The last day on which anything may leave a hospital, in UTC.</param>
 /// <param name="People">The researchers who may run jobs and read their results, sorted.</param>
 /// <param name="Hospitals">Sorted.</param>
-/// <param name="Columns">The columns that jobs may read. A name that ends with * stands for all names that begin so.</param>
+/// <param name="Columns">The columns that jobs may read.
+/// A name that ends with * stands for all names that begin so.</param>
 /// <param name="Jobs">The texts of the planned jobs, each with its dictionary.</param>
 /// <param name="Budget">What all jobs with noise may cost together; null if the study has no such jobs.</param>
 public sealed record StudyPlan(

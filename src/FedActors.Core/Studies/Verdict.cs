@@ -1,6 +1,8 @@
 namespace FedActors.Core.Studies;
 
-/// <summary>Where a study or a job stands at one hospital. The numbers are frozen, because messages hold them.</summary>
+/// <summary>
+/// Where a study or a job stands at one hospital. The numbers are frozen, because messages hold them.
+/// </summary>
 public enum Verdict
 {
     /// <summary>The hospital has not received it.</summary>

@@ -28,7 +28,8 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         var book = hospital.Book.Read();
         if (book.Damage is { } damage)
             faults.Add(damage);
-        if (hospital.Privacy?.Ledger is { Ledger: var ledger } && book.Population?.Population.FindChange(ledger) is { } change)
+        if (hospital.Privacy?.Ledger is { Ledger: var ledger }
+            && book.Population?.Population.FindChange(ledger) is { } change)
             faults.Add(change);
         if (hospital.Privacy?.PolicyFault is { } faulty)
             faults.Add(faulty);

@@ -70,7 +70,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return indent + line;
     }
 
-    private static Section Collect(string heading, IEnumerable<string> paragraphs) => new(heading, [.. paragraphs.Select(Clean)]);
+    private static Section Collect(string heading, IEnumerable<string> paragraphs) =>
+        new(heading, [.. paragraphs.Select(Clean)]);
 
     private static string Join<T>(IEnumerable<T> items) => string.Join(", ", items);
 
@@ -95,10 +96,12 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     {
         var dataset = $"Dataset {review.Plan.Dataset}";
         if (review.Verdict == Core.Studies.Verdict.Approved && review.Study.Approval is { } approval)
-            yield return $"{dataset}: a copy of {approval.Patients:#,0} patients. Later changes do not reach the study.";
+            yield return $"{dataset}: a copy of {approval.Patients:#,0} patients. "
+                + "Later changes do not reach the study.";
         else if (review.Candidate is { } candidate)
-            yield return $"{dataset}: today {candidate.Snapshot.Patients:#,0} patients. An approval copies them. The copy stays "
-                + $"here, and is deleted when the study ends. Left out because they have opted out: {candidate.OptedOut:#,0}.";
+            yield return $"{dataset}: today {candidate.Snapshot.Patients:#,0} patients. An approval copies them. The "
+                + "copy stays here, and is deleted when the study ends. "
+                + $"Left out because they have opted out: {candidate.OptedOut:#,0}.";
         else
             yield return $"{dataset}.";
         yield return "Jobs can read only these columns:";
@@ -134,7 +137,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         }
         foreach (var job in review.Amendments)
         {
-            foreach (var paragraph in DescribeJob(review.Read(job), $"not planned, by {job.Signed.Author}, {DescribeStage(review, job)}"))
+            foreach (var paragraph in DescribeJob(review.Read(job),
+                $"not planned, by {job.Signed.Author}, {DescribeStage(review, job)}"))
                 yield return paragraph;
         }
         var allowed = review.Study.Approval?.UnplannedJobs ?? 0;
@@ -167,7 +171,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         if (plan.Privacy.Declared)
             yield return "  The training program adds this noise itself. The node cannot check that.";
         if (plan.Privacy.IsDistributed)
-            yield return $"  The hospitals share the noise. Its bound fails if more than {plan.Privacy.AssumedColluders} of them help the hub.";
+            yield return "  The hospitals share the noise. "
+                + $"Its bound fails if more than {plan.Privacy.AssumedColluders} of them help the hub.";
         if (!plan.SecureAggregation.Enabled)
             yield return "  NOT MASKED: the hub can read this hospital's own sums.";
     }
@@ -176,17 +181,18 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     {
         ModelKind.None => "describes the patients in a table",
         ModelKind.External => $"trains a model with your own program '{plan.Model.Trainer}'",
-        var kind => $"fits a model ({EnumText.Of(kind)}) that predicts {Join(Preparation.Of(plan.Model).Target.Columns)}",
+        var kind =>
+            $"fits a model ({EnumText.Of(kind)}) that predicts {Join(Preparation.Of(plan.Model).Target.Columns)}",
     };
 
     private static IEnumerable<string> DescribeReaders(StudyReview review)
     {
-        yield return $"The results: {Join(review.Plan.People)}, and whoever administers the hub's machine. They may publish "
-            + "them. Results have no figures of single hospitals.";
+        yield return $"The results: {Join(review.Plan.People)}, and whoever administers the hub's machine. They may "
+            + "publish them. Results have no figures of single hospitals.";
         yield return "The totals of all hospitals, with small counts that results hide: the hub, and the nodes of the "
             + "study's hospitals.";
-        yield return "This hospital's own sums: nobody, unless a job above says that it is not masked. But if most other "
-            + "hospitals help the hub, or if only this hospital has a value, the totals reveal them.";
+        yield return "This hospital's own sums: nobody, unless a job above says that it is not masked. But if most "
+            + "other hospitals help the hub, or if only this hospital has a value, the totals reveal them.";
     }
 
     private static IEnumerable<string> DescribeBudget(StudyReview review)
@@ -196,8 +202,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             yield return "The study has no budget, so it runs no job with noise.";
             yield break;
         }
-        yield return $"Its jobs with noise may together spend {budget}. Unplanned jobs with noise run within this budget, "
-            + "without asking you. Spent budget never comes back.";
+        yield return $"Its jobs with noise may together spend {budget}. Unplanned jobs with noise run within this "
+            + "budget, without asking you. Spent budget never comes back.";
         yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly any.";
         if (TryReadPolicy(review) is { } policy && review.ReadSpent() is { } spent)
             yield return $"Your policy allows {policy.Lifetime} for all studies together. Spent so far: {spent}.";
@@ -208,16 +214,19 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         var rule = TryReadPolicy(review)?.WithoutNoise ?? review.Node.Hospital!.WithoutNoise;
         if (rule == WithoutNoise.Refuse)
         {
-            yield return "Your policy refuses jobs without noise. Epsilon bounds what the other jobs reveal about a patient.";
+            yield return "Your policy refuses jobs without noise. "
+                + "Epsilon bounds what the other jobs reveal about a patient.";
             yield break;
         }
-        yield return "Without noise, nothing bounds what a job reveals. One crafted filter, two similar jobs, or a hub that "
-            + "forges a sum can reveal a patient. No minimum count prevents this. So read each job above, and approve only "
-            + "people whom you trust.";
-        yield return "A model can reveal the patients that it was trained on. Epsilon does not cover jobs without noise.";
+        yield return "Without noise, nothing bounds what a job reveals. One crafted filter, two similar jobs, or a hub "
+            + "that forges a sum can reveal a patient. No minimum count prevents this. So read each job above, and "
+            + "approve only people whom you trust.";
+        yield return "A model can reveal the patients that it was trained on. "
+            + "Epsilon does not cover jobs without noise.";
         yield return rule == WithoutNoise.SameHospitals
             ? "Your policy lets a sum without noise open only if it holds all hospitals of the study."
-            : "Your policy lets sums open without some hospitals. The hub can subtract two sums, and so learn this hospital's own.";
+            : "Your policy lets sums open without some hospitals. The hub can subtract two sums, "
+                + "and so learn this hospital's own.";
     }
 
     private static HospitalPolicy? TryReadPolicy(StudyReview review)
@@ -233,13 +242,15 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     }
 
     private static IEnumerable<StudyEvent> ListDecisions(StudyEntry study) =>
-        study.Decisions.Concat(study.Jobs.Select(job => job.Decision).OfType<StudyEvent>()).OrderBy(decision => decision.At);
+        study.Decisions.Concat(study.Jobs.Select(job => job.Decision).OfType<StudyEvent>())
+            .OrderBy(decision => decision.At);
 
     private static string DescribeDecision(StudyEvent decision) => decision switch
     {
         StudyEvent.StudyApproved e => $"{e.At:u}: {e.Officer} approved it, with {e.Patients:#,0} patients and "
             + $"{e.UnplannedJobs} unplanned jobs. {e.Warnings}",
-        StudyEvent.JobDecided e => $"{e.At:u}: {e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
+        StudyEvent.JobDecided e =>
+            $"{e.At:u}: {e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
         StudyEvent.StudyRefused e => $"{e.At:u}: {e.Officer} refused it, or withdrew. {e.Reason}",
         _ => throw new ArgumentOutOfRangeException(nameof(decision), decision, "This is no decision about a study."),
     };

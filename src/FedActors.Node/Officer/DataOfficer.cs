@@ -39,7 +39,8 @@ public sealed class DataOfficer
     private DateTimeOffset Now => _clock.GetUtcNow();
 
     /// <summary>All studies that have arrived, oldest first.</summary>
-    /// <exception cref="FaultException">FA-8111: the book cannot be read. Every other method throws this too.</exception>
+    /// <exception cref="FaultException">FA-8111: the book cannot be read.
+    /// Every other method throws this too.</exception>
     public ImmutableArray<StudyReview> ListStudies()
     {
         var book = _book.ReadOrThrow();
@@ -65,11 +66,13 @@ public sealed class DataOfficer
     }
 
     /// <summary>Approves a study, and takes its snapshot. An approved study keeps its snapshot.</summary>
-    /// <param name="unplannedJobs">How many unplanned jobs without noise may run unasked. Null: as many as so far.</param>
-    /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few patients.</param>
+    /// <param name="unplannedJobs">How many unplanned jobs without noise may run unasked.
+    /// Null: as many as so far.</param>
+    /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few
+    /// patients.</param>
     /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
-    /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little. FA-20nn:
-    /// the dataset gives no snapshot.</exception>
+    /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
+    /// FA-20nn: the dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, int? unplannedJobs = null, bool acceptsDifference = false)
     {
         var study = Find(_book.ReadOrThrow(), name);
@@ -88,7 +91,9 @@ public sealed class DataOfficer
         return TakeSnapshot(study, study.Approval!.UnplannedJobs, acceptsDifference);
     }
 
-    /// <summary>Refuses a study, or withdraws from it. It counts before the next release. The snapshot is deleted.</summary>
+    /// <summary>
+    /// Refuses a study, or withdraws from it. It counts before the next release. The snapshot is deleted.
+    /// </summary>
     /// <param name="reason">The researchers read it.</param>
     /// <returns>Refused or withdrawn.</returns>
     public Verdict Refuse(string name, string reason)
@@ -101,12 +106,14 @@ public sealed class DataOfficer
     }
 
     /// <summary>Approves or refuses one job that has arrived. A refusal also stops a running job.</summary>
-    /// <exception cref="FaultException">FA-8114: the study is not approved. FA-7093: no such job has arrived.</exception>
+    /// <exception cref="FaultException">FA-8114: the study is not approved.
+    /// FA-7093: no such job has arrived.</exception>
     public void DecideJob(string name, string job, bool isApproved, string reason)
     {
         var study = RequireApproved(name);
         var entry = study.Jobs.Find(known => known.Name == $"{name}.{job}") ?? throw new FaultException(new Fault(
-            FaultNumber.UnknownJob, $"No job '{job}' of this study has arrived.", name, "'study show' lists its jobs."));
+            FaultNumber.UnknownJob, $"No job '{job}' of this study has arrived.", name,
+            "'study show' lists its jobs."));
         _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
     }
 
@@ -125,8 +132,8 @@ public sealed class DataOfficer
         return population;
     }
 
-    /// <summary>Deletes the snapshots that were replaced, and those of studies that are over. The record of releases gets
-    /// an entry first. After a crash, the next call completes the work.</summary>
+    /// <summary>Deletes the snapshots that were replaced, and those of studies that are over. The record of releases
+    /// gets an entry first. After a crash, the next call completes the work.</summary>
     public void DeleteUnusedSnapshots()
     {
         foreach (var study in _book.ReadOrThrow().Studies)
@@ -162,12 +169,14 @@ public sealed class DataOfficer
         if (!acceptsDifference && !candidate.Objections.IsEmpty)
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SnapshotsDiffer,
                 $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
-                "Check the data, or wait until more patients differ. If you accept the risk, repeat the command with --accept-difference."));
+                "Check the data, or wait until more patients differ. If you accept the risk, "
+                    + "repeat the command with --accept-difference."));
         using var draft = Write(candidate.Snapshot);
         Decide(study, () =>
         {
             draft.Publish();
-            return new StudyEvent.StudyApproved(Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs)
+            return new StudyEvent.StudyApproved(
+                Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs)
             {
                 Warnings = string.Join(' ', candidate.Warnings),
                 OptOuts = candidate.OptOuts.Hash,
@@ -196,7 +205,8 @@ public sealed class DataOfficer
         Find(book, seen.Plan.Name).Decisions.Count == seen.Decisions.Count
             ? decide()
             : throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.DecisionImpossible,
-                "Somebody else has just decided about this study.", seen.Plan.Name, "Run 'study show', and decide again.")));
+                "Somebody else has just decided about this study.", seen.Plan.Name,
+                "Run 'study show', and decide again.")));
 
     private StudyEntry RequireApproved(string name)
     {

@@ -52,14 +52,16 @@ public sealed record SnapshotCandidate(
     private IEnumerable<string> NoticeUnknownIds()
     {
         if (OptOuts.Ids.Count > OptedOut)
-            yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of opt-outs match no "
-                + "patient of this dataset. Check that each line is exactly one id, as in the column patient.";
+            yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of "
+                + "opt-outs match no patient of this dataset. Check that each line is exactly one id, "
+                + "as in the column patient.";
     }
 
     private static IEnumerable<string> NoticeLoss(Snapshot snapshot, StudyEntry study)
     {
         if (study.Approval is { Patients: var before } && snapshot.Patients < before / 2)
-            yield return $"Today the dataset has only {snapshot.Patients:#,0} patients. The study's snapshot has {before:#,0}.";
+            yield return $"Today the dataset has only {snapshot.Patients:#,0} patients. "
+                + $"The study's snapshot has {before:#,0}.";
     }
 
     private static int CountIds(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
@@ -93,7 +95,8 @@ public sealed record SnapshotCandidate(
     {
         foreach (var hash in ListUsed(other))
         {
-            var taken = other.Decisions.OfType<StudyEvent.StudyApproved>().First(approval => approval.Snapshot == hash).At;
+            var taken = other.Decisions.OfType<StudyEvent.StudyApproved>()
+                .First(approval => approval.Snapshot == hash).At;
             var earlier = $"the snapshot of study {other.Plan.Name} from {taken:yyyy-MM-dd}";
             if (store.FindMarks(hash) is not { } marks)
             {
@@ -104,8 +107,8 @@ public sealed record SnapshotCandidate(
             // A changed dictionary changes every patient's mark. It must not hide that only a few have left.
             var differing = moved > 0 ? moved : snapshot.Marks.CountChanged(marks);
             if (differing is > 0 and < Few)
-                yield return $"Today's patients differ from {earlier} by only {differing}. Two results without noise can "
-                    + "reveal the values of these patients.";
+                yield return $"Today's patients differ from {earlier} by only {differing}. Two results without noise "
+                    + "can reveal the values of these patients.";
         }
     }
 

@@ -12,9 +12,11 @@ using FedActors.Data;
 
 namespace FedActors.Officer;
 
-/// <summary>What a hospital finds out about a study from the signed text and its own files. It trusts no word of the hub.
+/// <summary>What a hospital finds out about a study from the signed text and its own files.
+/// It trusts no word of the hub.
 /// </summary>
-public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
+public sealed record StudyReview(
+    NodePlan Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
 {
     /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
     public SnapshotCandidate? Candidate { get; init; }
@@ -61,23 +63,18 @@ public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Bo
     {
         var warnings = Obstacles.Select(fault => $"The study cannot be approved now. {fault}").ToList();
         warnings.AddRange(Candidate?.Warnings ?? []);
-        if (Verdict == Verdict.Approved && OptOutList.FindChange(Node, Study.Approval!) is { } change)
-            warnings.Add($"{change}");
-        if (Verdict == Verdict.Approved && Study.Jobs.Exists(job => job.Begun is { } begun && begun.Snapshot != Study.Approval!.Snapshot))
-            warnings.Add("Earlier jobs of this study have read an earlier snapshot. A similar job without noise reveals the "
-                + "patients by whom the snapshots differ.");
-        if (Plan.Budget is not null && ReadLedger() is { } ledger && Book.Population?.Population.FindChange(ledger) is { } other)
-            warnings.Add($"{other}");
+        if (Verdict == Verdict.Approved)
+            warnings.AddRange(CheckSnapshot(Study.Approval!));
         try
         {
             var policy = ReadPolicy();
             foreach (var job in Planned.Concat(Waiting.Select(Read)))
-                warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {job.Plan.ShortName}. {why}"));
-            if (Plan.Budget is not null && Candidate is not null && policy?.Misjudges(Candidate.Snapshot.Patients) is { } fault)
-                warnings.Add($"{fault}");
-            if (Plan.Budget is { } budget && policy is not null && ReadSpent()?.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon
-                && Verdict == Verdict.Pending)
-                warnings.Add("The study's budget is more than your policy has left. The policy's limit counts.");
+            {
+                var name = job.Plan.ShortName;
+                warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
+            }
+            if (Plan.Budget is { } budget && policy is not null)
+                warnings.AddRange(CheckBudget(budget, policy));
         }
         catch (FaultException e)
         {
@@ -86,7 +83,29 @@ public sealed record StudyReview(NodePlan Node, StudyReader Reader, StudyBook Bo
         return warnings;
     }
 
-    private PrivacyLedger? ReadLedger() => Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
+    private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)
+    {
+        if (OptOutList.FindChange(Node, approval) is { } change)
+            yield return $"{change}";
+        if (Study.Jobs.Exists(job => job.Begun is { } begun && begun.Snapshot != approval.Snapshot))
+            yield return "Earlier jobs of this study have read an earlier snapshot. A similar job without noise "
+                + "reveals the patients by whom the snapshots differ.";
+    }
+
+    private IEnumerable<string> CheckBudget(PrivacyBudget budget, HospitalPolicy policy)
+    {
+        if (Candidate is not null && policy.Misjudges(Candidate.Snapshot.Patients) is { } misjudged)
+            yield return $"{misjudged}";
+        if (ReadLedger() is not { } ledger)
+            yield break;
+        if (Book.Population?.Population.FindChange(ledger) is { } change)
+            yield return $"{change}";
+        if (Verdict == Verdict.Pending && ledger.Spent.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
+            yield return "The study's budget is more than your policy has left. The policy's limit counts.";
+    }
+
+    private PrivacyLedger? ReadLedger() =>
+        Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
 
     private IEnumerable<string> FindObjections(StudyJob job, HospitalPolicy? policy)
     {

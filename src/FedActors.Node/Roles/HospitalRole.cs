@@ -196,7 +196,8 @@ internal sealed class HospitalRole : IRole
         if (ledger is not null)
             NotePopulation(ledger.Ledger);
         // Each snapshot says whether its dataset has this column.
-        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
+        return new SitePrivacy(
+            policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
     }
 
     // Only a hospital's first ledger needs no decision.

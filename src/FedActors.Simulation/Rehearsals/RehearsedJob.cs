@@ -67,7 +67,8 @@ public sealed class RehearsedJob
             throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
-                $"Rehearse '{earlier}' with --keep. Then send this job to that hub with 'fedactors job run --study {Study}'."));
+                $"Rehearse '{earlier}' with --keep. "
+                    + $"Then send this job to that hub with 'fedactors job run --study {Study}'."));
         var isStatistics = written.Model.Kind == ModelKind.None;
         var opened = SimulatedJob.Open(options, isStatistics, cancel);
         if (opened.Program is { Command.IsEmpty: true } attached)

@@ -26,8 +26,8 @@ public sealed class FolderTests
 
     // "." is the project's own folder.
     [TestCase("FedActors.Core", "FedActors.Core",
-        "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Studies Rounds Approvals Machines Hub "
-            + "Hospital")]
+        "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Studies Rounds Approvals "
+            + "Machines Hub Hospital")]
     [TestCase("FedActors.Analyses", "FedActors.Analyses",
         "Numerics Tables Formulas Models Groups Describe Training Regression Survival Validation Export .")]
     [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]

@@ -110,7 +110,8 @@ public sealed class DatasetTests : IDisposable
         var job = Job("");
         var narrow = new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 83, Missing = MissingRule.Drop };
 
-        Assert.That(async () => await Start().OpenAsync(job.With(Preparation.Of(job.Model) with { Inputs = [narrow] }), Approve("ward"), default),
+        Assert.That(async () => await Start().OpenAsync(
+            job.With(Preparation.Of(job.Model) with { Inputs = [narrow] }), Approve("ward"), default),
             Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-2072"));
     }
 

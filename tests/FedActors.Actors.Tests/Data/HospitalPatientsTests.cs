@@ -74,7 +74,8 @@ public sealed class HospitalPatientsTests
         File.Delete(key);
         Assert.That(() => Trained(plan), Refused("is missing", $"fedactors privacy holdout-key --file {key}"));
         HoldoutKeyFile.Write(key, HoldoutKeyFile.Draw());
-        Assert.That(() => Trained(plan), Refused("differs from the key of the node's last start", "privacy new-population"));
+        Assert.That(
+            () => Trained(plan), Refused("differs from the key of the node's last start", "privacy new-population"));
         File.WriteAllText(key, "no key");
         Assert.That(() => Trained(plan), Refused("does not hold a holdout key", "backup"));
         File.WriteAllText(key, kept);

@@ -137,7 +137,8 @@ public sealed class OfficeTests : IDisposable
         var stolen = JoinRequest.CreateFirst(invitation, _thief);
 
         Assert.That(Admit(stolen, genuine), Is.EqualTo("FA-7204 FA-7204"));
-        Assert.That(stolen.ComputeCode(Authority.Fingerprint), Is.Not.EqualTo(genuine.ComputeCode(Authority.Fingerprint)));
+        Assert.That(
+            stolen.ComputeCode(Authority.Fingerprint), Is.Not.EqualTo(genuine.ComputeCode(Authority.Fingerprint)));
         Assert.That(Admit(genuine), Is.EqualTo("admitted"));
     }
 
@@ -218,7 +219,8 @@ public sealed class OfficeTests : IDisposable
     {
         var folder = new IdentityFolder(_office.IdentityOf("berlin"));
 
-        Assert.That(FindFault(() => folder.Join(Invite("rome"), _clock.GetUtcNow())), Is.EqualTo(FaultNumber.FolderTaken));
+        Assert.That(
+            FindFault(() => folder.Join(Invite("rome"), _clock.GetUtcNow())), Is.EqualTo(FaultNumber.FolderTaken));
         Assert.That(FindFault(() => _office.Open("nobody")), Is.EqualTo(FaultNumber.IdentityUnreadable));
     }
 

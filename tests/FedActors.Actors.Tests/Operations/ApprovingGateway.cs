@@ -7,7 +7,8 @@ namespace FedActors.Actors.Tests.Operations;
 /// <summary>Stands for hospitals that approve everything. It passes all other messages on.</summary>
 internal sealed class ApprovingGateway : ReceiveActor
 {
-    public ApprovingGateway(IActorRef others, Func<HospitalGateway.Say, StudyProtocol.Answer, StudyProtocol.Answer?> change)
+    public ApprovingGateway(
+        IActorRef others, Func<HospitalGateway.Say, StudyProtocol.Answer, StudyProtocol.Answer?> change)
     {
         Receive<HospitalGateway.Say>(say =>
         {
@@ -17,7 +18,8 @@ internal sealed class ApprovingGateway : ReceiveActor
                 return;
             }
             var answers = wanted.Requests.Select(request => change(say, new(request, Verdict.Approved)));
-            Sender.Tell(new StudyProtocol.Answered(say.Hospital, wanted.Number, [.. answers.OfType<StudyProtocol.Answer>()]));
+            Sender.Tell(
+                new StudyProtocol.Answered(say.Hospital, wanted.Number, [.. answers.OfType<StudyProtocol.Answer>()]));
         });
     }
 

@@ -42,7 +42,8 @@ public sealed class DoctorTests : IAsyncDisposable
         await _federation.StartHospital("berlin");
         var file = _federation.Office.PathOf("berlin", "node.conf");
         Assert.That(Of(await Examine(file), "access to the hub").What, Does.EndWith("accepts this site"));
-        Assert.That(Of(await Examine(file), "patients").What, Does.StartWith("8 available for training in dataset ward"));
+        Assert.That(
+            Of(await Examine(file), "patients").What, Does.StartWith("8 available for training in dataset ward"));
         Assert.That(Code(await Examine(file), "connection to the hub"), Is.EqualTo("ok"));
         await _federation.StopAsync("hub");
 

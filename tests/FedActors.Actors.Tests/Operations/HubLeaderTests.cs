@@ -34,7 +34,8 @@ public sealed class HubLeaderTests : VirtualTimeTest
             },
         };
         _leader = Sys.ActorOf(HubLeader.Props(new HubLeader.Settings(
-            database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles())), identity, TimeSpan.FromSeconds(30), Clock)));
+            database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles())), identity,
+            TimeSpan.FromSeconds(30), Clock)));
     }
 
     [Test]

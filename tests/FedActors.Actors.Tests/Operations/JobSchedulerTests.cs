@@ -36,7 +36,8 @@ public sealed class JobSchedulerTests : ActorTest
             hospitals.Hear(hospital);
         _blobs = CreateTestProbe();
         _blobs.IgnoreMessages(message => message is BlobProtocol.Prune);
-        var hub = new HubServices(hospitals, _blobs, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, _study.Hub)
+        var hub = new HubServices(
+            hospitals, _blobs, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody, _study.Hub)
         {
             // A training alone stores its first model at once. The tests see from this that a job has begun.
             Analyses = TrainingRounds.Alone,
@@ -69,7 +70,8 @@ public sealed class JobSchedulerTests : ActorTest
         _blobs.Reply(new BlobProtocol.Missing(start.Name));
         await ExpectTerminatedAsync(coordinator);
 
-        Assert.That(Ask<JobProtocol.JobRecords>(new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
+        Assert.That(
+            Ask<JobProtocol.JobRecords>(new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
             Is.Empty);
 
         var reader = LastSender;

@@ -46,7 +46,8 @@ public sealed class OperatorHubTests : ActorTest
 
     private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)
     {
-        var job = new ScheduledJob("small", PaperStudy.UnreadJob, DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
+        var job = new ScheduledJob(
+            "small", PaperStudy.UnreadJob, DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
         var view = new Scheduling.View([new Scheduling.JobView(job, stage, () => Plans.Small())], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);

@@ -121,7 +121,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await Submit(hub, file);
         // paris approves the job, and then falls silent.
         await _federation.StartHospital("paris");
-        Assert.That(async () => (await One(hub, "study show", "study")).Text, Does.Match("paris +approved").After(60_000, 50));
+        Assert.That(
+            async () => (await One(hub, "study show", "study")).Text, Does.Match("paris +approved").After(60_000, 50));
         await _federation.StopAsync("paris");
         foreach (var hospital in SmallFederation.Hospitals.Take(2))
             await _federation.StartHospital(hospital);
@@ -156,7 +157,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
                 await One(hub, "job abort", "first", ("reason", "wrong scaling"));
         }
 
-        Assert.That((await One(hub, "job show", "first")).Text, Does.StartWith("Job study.first: aborted\nwrong scaling"));
+        Assert.That(
+            (await One(hub, "job show", "first")).Text, Does.StartWith("Job study.first: aborted\nwrong scaling"));
         await foreach (var reply in Run(hub, "job watch", "second"))
             if (reply.Document["stage"]?.GetValue<string>() is { } stage)
                 Assert.That(stage, Is.EqualTo("done"));
@@ -405,7 +407,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             values[argument.Name] = word;
         }
         var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
-        return command.RunAsync(command.Roles.Contains(Role.Researcher) ? AsResearcher(hub) : hub, request, _patience.Token);
+        return command.RunAsync(
+            command.Roles.Contains(Role.Researcher) ? AsResearcher(hub) : hub, request, _patience.Token);
     }
 
     private static async Task<FaultNumber?> Refusal(Func<Task> work)

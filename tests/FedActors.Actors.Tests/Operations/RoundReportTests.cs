@@ -126,7 +126,8 @@ public sealed class RoundReportTests
     }
 
     private static Scheduling.JobView Job(string name, JobStage stage, string reason = "") => new(
-        new ScheduledJob(name, PaperStudy.UnreadJob, Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason, false), stage,
+        new ScheduledJob(name, PaperStudy.UnreadJob, Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason,
+            false), stage,
         () => Plans.Small(rounds: 60, minimum: 2));
 
     private static Scheduling.View View(ImmutableArray<Scheduling.JobView> jobs, bool attached, string? suspended = null) =>

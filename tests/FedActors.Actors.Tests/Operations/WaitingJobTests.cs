@@ -32,7 +32,8 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public void Start()
     {
         _blobs = CreateTestProbe();
-        _gateway = Sys.ActorOf(ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
+        _gateway = Sys.ActorOf(
+            ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
         _study = new PaperStudy(ThrowawayConsortium.Of(_members).Hub);
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
         _hospitals.Open(_gateway);
@@ -68,7 +69,8 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         _answer = (_, approval) => approval with { NeedsAll = true };
 
-        Assert.That((await SubmitAsync("small")).Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
+        Assert.That(
+            (await SubmitAsync("small")).Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
         await LookAsync();
         Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
     }

@@ -109,7 +109,8 @@ public sealed class FedPaletteHandlerTests : ActorTest
                 new RoundId("small", 1, 1), [new HospitalId("berlin"), new HospitalId("paris")], [], Digest.Of("m"u8),
                     0.5, null, 16, 9, 9,
                 TimeSpan.FromSeconds(1), Digest.Of("s"u8));
-            var job = new ScheduledJob("small", PaperStudy.UnreadJob, At, stage, stage == JobStage.Done ? "its model" : "", false);
+            var job = new ScheduledJob(
+                "small", PaperStudy.UnreadJob, At, stage, stage == JobStage.Done ? "its model" : "", false);
             Receive<Scheduling.ViewWanted>(wanted =>
             {
                 asked.Tell(wanted);

@@ -23,7 +23,8 @@ public sealed class ApprovalTests : IDisposable
 {
     private const string Describe = "analysis = describe";
 
-    private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"), new("rome")];
+    private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"),
+        new("rome")];
     private static readonly Digest Rows = Digest.Of("rows"u8);
 
     private readonly Dictionary<string, SiteKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
@@ -39,7 +40,8 @@ public sealed class ApprovalTests : IDisposable
     public ApprovalTests()
     {
         _people = [Admit("rita", Role.Researcher), Admit("sam", Role.Researcher), Admit("olga", Role.Operator)];
-        var plan = new StudyPlan("trial", "A test.", "", new DateOnly(2027, 12, 31), ["rita"], Hospitals, "ward", ["x", "y"],
+        var plan = new StudyPlan(
+            "trial", "A test.", "", new DateOnly(2027, 12, 31), ["rita"], Hospitals, "ward", ["x", "y"],
             [Write("planned", Describe)], new PrivacyBudget(2, 1e-5));
         _study = SignedStudy.Sign(default, plan, "rita", _keys["rita"]);
 
@@ -50,10 +52,12 @@ public sealed class ApprovalTests : IDisposable
     {
         get
         {
-            var roster = new Roster(_keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)]) { People = _people };
+            var roster = new Roster(
+                _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)]) { People = _people };
             var security = new SiteSecurity(_keys["berlin"], roster, new MaskingPolicy(WithoutNoise: _rule),
                 SecureRandomSource.Instance, new MemorySpool(), RequiresSecureSums: true);
-            return new HospitalSite(Hospitals[0], (IHospitalData)null!, security) { Studies = new(_book, _reader, _clock) };
+            return new HospitalSite(
+                Hospitals[0], (IHospitalData)null!, security) { Studies = new(_book, _reader, _clock) };
         }
     }
 
@@ -133,7 +137,8 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         Submit("planned", Describe);
 
-        Assert.That(Judge.Judge(Offer(Write("planned", $"{Describe}, {change}"))).Number, Is.EqualTo(FaultNumber.OfferNotSigned));
+        Assert.That(Judge.Judge(Offer(Write("planned", $"{Describe}, {change}"))).Number,
+            Is.EqualTo(FaultNumber.OfferNotSigned));
     }
 
     [Test]
@@ -143,7 +148,8 @@ public sealed class ApprovalTests : IDisposable
         var offer = Submit("planned", Describe);
         var fewer = offer with { Cohort = Hospitals[..3] };
 
-        Assert.That(Judge.Judge(offer with { Cohort = Hospitals.Add(new("zurich")) }).Number, Is.EqualTo(FaultNumber.OfferNotSigned));
+        Assert.That(Judge.Judge(offer with { Cohort = Hospitals.Add(new("zurich")) }).Number,
+            Is.EqualTo(FaultNumber.OfferNotSigned));
         Assert.That(Judge.Judge(fewer).Verdict, Is.EqualTo(Verdict.Approved));
         _rule = WithoutNoise.SameHospitals;
         Assert.That(Judge.Judge(fewer).Number, Is.EqualTo(FaultNumber.SameHospitalsOnly));
@@ -181,7 +187,8 @@ public sealed class ApprovalTests : IDisposable
     public void Audit_1_a_job_reads_only_the_columns_of_its_study()
     {
         Approve();
-        var job = SignedJob.Sign(_study.Hash, Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"), "rita", _keys["rita"]);
+        var job = SignedJob.Sign(
+            _study.Hash, Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"), "rita", _keys["rita"]);
 
         Assert.That(Relay(new JobRelayed(job)), Is.EqualTo(FaultNumber.JobBeyondStudy));
     }
@@ -192,7 +199,8 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         var offer = Submit("planned", Describe);
         Begin(offer);
-        var swapped = SignedJob.Sign(_study.Hash, Write("planned", $"{Describe}, where = \"x > 1\""), "rita", _keys["rita"]);
+        var swapped = SignedJob.Sign(
+            _study.Hash, Write("planned", $"{Describe}, where = \"x > 1\""), "rita", _keys["rita"]);
         Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(FaultNumber.JobRunsOnce));
 
         Approve(snapshot: Digest.Of("one more patient"u8));
@@ -234,7 +242,8 @@ public sealed class ApprovalTests : IDisposable
         var plan = _study.Plan with { Ethics = new string('x', 1_000_000) };
         var studies = Enumerable.Range(0, 20).Select(number => plan with { Name = $"s{number}" });
 
-        var answers = studies.Select(one => Relay(new StudyRelayed(SignedStudy.Sign(default, one, "rita", _keys["rita"]))));
+        var answers = studies.Select(
+            one => Relay(new StudyRelayed(SignedStudy.Sign(default, one, "rita", _keys["rita"]))));
 
         Assert.That(answers.Last(answer => answer is not null), Is.EqualTo(FaultNumber.ApprovalPending));
         Assert.That(_book.Events, Has.Count.EqualTo(17));
@@ -261,7 +270,8 @@ public sealed class ApprovalTests : IDisposable
     private void Approve(int unplannedJobs = 0, Digest? snapshot = null)
     {
         Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
-        _book.Add(new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs));
+        _book.Add(
+            new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs));
     }
 
     // Relays a job of the study's researcher, and returns the offer of an honest hub.
@@ -275,7 +285,8 @@ public sealed class ApprovalTests : IDisposable
     private static RoundProtocol.RoundOffered Offer(string text)
     {
         var plan = FederationJob.Parse(text, "job.conf").Within("trial");
-        return new RoundProtocol.RoundOffered(new RoundId(plan.Name, 1, 1), plan, PlanHash.Of(plan), default, Hospitals);
+        return new RoundProtocol.RoundOffered(
+            new RoundId(plan.Name, 1, 1), plan, PlanHash.Of(plan), default, Hospitals);
     }
 
     private void Begin(RoundProtocol.RoundOffered offer) =>

@@ -47,7 +47,8 @@ public sealed class SchedulerStateTests
 
     [Test]
     public void Only_its_author_can_resume_a_job() => Assert.That(
-        With(Submit("a"), End("a", JobStage.Failed, "")).DecideSubmit("a", Sign("text of a") with { Author = "eve" }, Now),
+        With(Submit("a"), End("a", JobStage.Failed, ""))
+            .DecideSubmit("a", Sign("text of a") with { Author = "eve" }, Now),
         Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 
     [Test]
@@ -66,7 +67,8 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"), state => state.DecideAbort("a", "why", Now));
 
-        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", true)));
+        Assert.That(scheduler.Find("a"),
+            Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", true)));
         Assert.That(Events(scheduler.DecideAbort("a", "why", Now)), Is.Empty);
     }
 
@@ -89,7 +91,8 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"), Submit("b"), state => state.DecidePause("a", "why", Now));
 
-        Assert.That(scheduler.Find("a"), Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", false, true)));
+        Assert.That(scheduler.Find("a"),
+            Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", false, true)));
         Assert.That(Events(scheduler.DecidePause("a", "why", Now)), Is.Empty);
         Assert.That(Events(scheduler.DecideSubmit("a", Sign("text of a"), Now)), Is.Empty);
         Assert.That(Then(scheduler, state => state.DecideResume("a", Now)).Find("a"), Is

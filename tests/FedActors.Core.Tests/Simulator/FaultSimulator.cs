@@ -220,7 +220,8 @@ internal sealed class FaultSimulator : IDisposable
             // A renewed snapshot can end the earlier job for good, before it has a model.
             var hasNoStart = end.Number == FaultNumber.NoModelToStartFrom
                 && Invariants.Ends[job.StartFrom!].Number == FaultNumber.JobRunsOnce;
-            Invariants.Require(IsFinal(end) || hasNoStart, $"Job {job.Name} fails again, without any fault: {end.Reason}");
+            Invariants.Require(IsFinal(end)
+                || hasNoStart, $"Job {job.Name} fails again, without any fault: {end.Reason}");
         }
     }
 

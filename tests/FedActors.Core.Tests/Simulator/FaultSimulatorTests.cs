@@ -50,8 +50,10 @@ public sealed class FaultSimulatorTests
 
         var ends = run.Invariants.Ends;
         Assert.That(ends.Values.Select(end => end.Stage), Is.All.EqualTo(JobStage.Done));
-        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("table")].At, Is.GreaterThan(TimeSpan.FromMinutes(4)));
-        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("regression")].At, Is.GreaterThan(TimeSpan.FromMinutes(4)));
+        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("table")].At,
+            Is.GreaterThan(TimeSpan.FromMinutes(4)));
+        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("regression")].At,
+            Is.GreaterThan(TimeSpan.FromMinutes(4)));
     }
 
     [Test]
@@ -75,7 +77,8 @@ public sealed class FaultSimulatorTests
     {
         var run = Run(1, Calm with { Jobs = [Scenario.Forbidden(Calm.Hospitals)] });
 
-        Assert.That(run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
+        Assert.That(
+            run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
         Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
         Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
@@ -138,14 +141,16 @@ public sealed class FaultSimulatorTests
     public void No_hospital_computes_or_pays_until_enough_officers_have_approved(
         [Values(WithoutNoise.SameHospitals, WithoutNoise.AnyHospitals)] WithoutNoise rule)
     {
-        var jobs = (JobPlan[])[Scenario.Exact("exact"), Scenario.Noisy("noisy", secure: true).NeedingAll(Calm.Hospitals)];
+        var jobs = (JobPlan[])[Scenario.Exact("exact"),
+            Scenario.Noisy("noisy", secure: true).NeedingAll(Calm.Hospitals)];
 
         var run = Run(1, Calm with { Jobs = [.. jobs], LongestDecision = 600, WithoutNoise = rule });
 
         var entries = run.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events).ToList();
         foreach (var begun in entries.OfType<StudyEvent.JobBegun>())
         {
-            var approvals = entries.OfType<StudyEvent.StudyApproved>().Where(e => begun.Job.StartsWith(e.Study, StringComparison.Ordinal));
+            var approvals = entries.OfType<StudyEvent.StudyApproved>()
+                .Where(e => begun.Job.StartsWith(e.Study, StringComparison.Ordinal));
             Assert.That(begun.At, Is.GreaterThan(approvals.Max(approval => approval.At)));
         }
         Assert.That(run.Invariants.Ends.Values.Select(end => end.Stage), Is.All.EqualTo(JobStage.Done));
@@ -194,6 +199,7 @@ public sealed class FaultSimulatorTests
     }
 
     private static IEnumerable<RoundRecord> ListRounds(FaultSimulator run, string job) =>
-        run.Database.Open(SchedulerMachine.NameJournal(Scenario.Qualify(job))).Events.OfType<FederationEvent.RoundCommitted>()
+        run.Database.Open(SchedulerMachine.NameJournal(Scenario.Qualify(job)))
+            .Events.OfType<FederationEvent.RoundCommitted>()
             .Select(committed => committed.Record);
 }

@@ -22,7 +22,8 @@ namespace FedActors.Core.Tests.Simulator;
 /// committed once.</item>
 /// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
 /// <item>Invariant 7: nothing acknowledged is lost. A model is saved before anything is computed from it.</item>
-/// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it approved.</item>
+/// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
+/// approved.</item>
 /// </list>
 /// </summary>
 internal sealed class Invariants(FaultSimulator world)
@@ -196,7 +197,8 @@ internal sealed class Invariants(FaultSimulator world)
     private void CheckPermit(HospitalNode hospital, JobTrainer.Train task)
     {
         var job = task.Offer.Id.Job;
-        Require(task.Permit?.Job.IsGenuine(world.Identity.Roster) == true && task.Permit.Job.Text == task.Offer.Plan.ShortName,
+        Require(task.Permit?.Job.IsGenuine(world.Identity.Roster) == true
+            && task.Permit.Job.Text == task.Offer.Plan.ShortName,
             $"Invariant 10: {hospital} computes {job}, which nobody has signed.");
         _snapshots.TryAdd((job, hospital.Id), task.Permit.Snapshot);
         Require(hospital.Officer.Events.OfType<StudyEvent.JobBegun>().Count(begun => begun.Job == job) == 1,
@@ -208,13 +210,17 @@ internal sealed class Invariants(FaultSimulator world)
     {
         var plan = world.Scenario.JobsInStudies.Single(one => one.Name == job);
         var decision = book.LastOrDefault(entry =>
-            (entry as StudyEvent.StudyApproved)?.Study == plan.Study || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
-        Require(decision is StudyEvent.StudyApproved, $"Invariant 10: {hospital} releases for {job} without an approved study.");
+            (entry as StudyEvent.StudyApproved)?.Study == plan.Study
+                || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
+        Require(decision is StudyEvent.StudyApproved,
+            $"Invariant 10: {hospital} releases for {job} without an approved study.");
         Require(((StudyEvent.StudyApproved)decision).Snapshot == _snapshots[(job, hospital.Id)],
             $"Invariant 10: {hospital} releases for {job} after its snapshot was replaced.");
         var decided = book.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
-        var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided).Where(world.Scenario.IsUnplanned);
-        var withoutNoise = world.Scenario.JobsInStudies.Where(one => one.Study == plan.Study && one.Privacy.Mode == PrivacyMode.Off);
+        var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
+            .Where(world.Scenario.IsUnplanned);
+        var withoutNoise = world.Scenario.JobsInStudies.Where(one => one.Study == plan.Study
+            && one.Privacy.Mode == PrivacyMode.Off);
         Require(withoutNoise.IntersectBy(unasked, one => one.Name).Count() <= world.Scenario.Allowance,
             $"Invariant 10: {hospital} answers more unplanned jobs than its officer has allowed.");
     }
@@ -310,7 +316,8 @@ internal sealed class Invariants(FaultSimulator world)
                 ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == plan.Name && grant.Left == 0)),
             FaultNumber.ApprovalRefused => decisions.OfType<StudyEvent.StudyRefused>().Any(e => e.Study == plan.Study),
             FaultNumber.JobRunsOnce => world.Hospitals.Values.Any(hospital => hospital.Officer.Events
-                .OfType<StudyEvent.StudyApproved>().Where(e => e.Study == plan.Study).DistinctBy(e => e.Snapshot).Count() > 1),
+                .OfType<StudyEvent.StudyApproved>().Where(e => e.Study == plan.Study).DistinctBy(e => e.Snapshot)
+                    .Count() > 1),
             FaultNumber.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
             FaultNumber.TooFewHospitals or FaultNumber.HospitalRequired or FaultNumber.SecaggTooFew
                 or FaultNumber.SecaggNotEnoughSignatures or FaultNumber.SecaggLedgerConflict

@@ -28,7 +28,9 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
             Later(() => Add(new StudyEvent.JobDecided(Now, job, Name, IsApproved: true, "")));
     }
 
-    /// <summary>Withdraws from a study, or gives it other patients. <see cref="Restore"/> undoes a withdrawal.</summary>
+    /// <summary>
+    /// Withdraws from a study, or gives it other patients. <see cref="Restore"/> undoes a withdrawal.
+    /// </summary>
     public void Disturb()
     {
         if (Read().Studies.Where(study => study.Approval is not null).ToList() is not [_, ..] approved)
@@ -53,7 +55,8 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
     }
 
     private void Approve(string study, Digest snapshot) =>
-        Add(new StudyEvent.StudyApproved(Now, study, Name, snapshot, MadeUpData.PatientsEach, world.Scenario.Allowance));
+        Add(new StudyEvent.StudyApproved(
+            Now, study, Name, snapshot, MadeUpData.PatientsEach, world.Scenario.Allowance));
 
     private Digest TakeSnapshot() => Digest.Of(BitConverter.GetBytes(++_snapshots));
 

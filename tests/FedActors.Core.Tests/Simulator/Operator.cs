@@ -8,7 +8,9 @@ namespace FedActors.Core.Tests.Simulator;
 /// <summary>The people at the hub: the researcher, and the operator.</summary>
 internal sealed class Operator(FaultSimulator world)
 {
-    /// <summary>Proposes a job's study and submits the job. Repeats each command until the hub acknowledges it.</summary>
+    /// <summary>
+    /// Proposes a job's study and submits the job. Repeats each command until the hub acknowledges it.
+    /// </summary>
     /// <param name="job">Its name in the scenario.</param>
     public void Submit(string job)
     {

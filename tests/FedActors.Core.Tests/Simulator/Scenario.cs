@@ -65,7 +65,8 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
         [.. Enumerable.Range(1, hospitals).Select(number => new HospitalId($"h{number}"))];
 
     /// <summary>Two studies run side by side.</summary>
-    public static string ChooseStudy(string job) => job is "exact" or "plain" or "own-noise" or "program-2" ? "other" : "main";
+    public static string ChooseStudy(string job) =>
+        job is "exact" or "plain" or "own-noise" or "program-2" ? "other" : "main";
 
     /// <summary>A job's name at the nodes.</summary>
     public static string Qualify(string job) => $"{ChooseStudy(job)}.{job}";
@@ -79,7 +80,8 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
     public IEnumerable<StudyPlan> PlanStudies() =>
         from job in Jobs
         group job.Name by ChooseStudy(job.Name) into study
-        select new StudyPlan(study.Key, "A test.", "", DateOnly.MaxValue, [FaultSimulator.Researcher], Hospitals, Dataset,
+        select new StudyPlan(
+            study.Key, "A test.", "", DateOnly.MaxValue, [FaultSimulator.Researcher], Hospitals, Dataset,
             ["*"], [.. study.Except(Unplanned)], new PrivacyBudget(100, 0.1));
 
     public static Scenario Draw(Timeline time)

@@ -426,14 +426,16 @@ public sealed class ProgramTrainerTests
         var nobody = all with { Rows = [], Patients = [] };
         var patients = new PatientFolder(nobody, nobody, _disk.Query("") with { MayQuote = false });
         await using var trainer =
-            new ProgramTrainer(ProgramOf([Python, "trainer.py"]), patients, Path.Combine(_disk.Folder, "trainer"), _log.Add);
+            new ProgramTrainer(
+                ProgramOf([Python, "trainer.py"]), patients, Path.Combine(_disk.Folder, "trainer"), _log.Add);
         var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] } };
 
         Assert.That((await trainer.PrepareAsync(job, default)).Fault?.What, Does.StartWith("Some files"));
     }
 
     [Test]
-    public async Task Without_a_selected_patient_a_program_does_not_run_and_its_hospital_sends_zeros(CancellationToken stop)
+    public async Task Without_a_selected_patient_a_program_does_not_run_and_its_hospital_sends_zeros(
+        CancellationToken stop)
     {
         var nobody = MadeUpColumns.RecordsOf(1, new Column("age", [50])) with { Rows = [], Patients = [] };
         var patients = new PatientFolder(nobody, nobody, _disk.Query(""));

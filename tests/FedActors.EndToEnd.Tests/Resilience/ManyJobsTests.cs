@@ -75,7 +75,8 @@ public sealed class ManyJobsTests
             "\npolicy.maximum-rounds = 1");
         await federation.StartAsync();
 
-        var job = federation.Processes.WriteJob("refused", $"{AllHospitals}, privacy {{ mode = patient-local, epsilon = 2 }}");
+        var job = federation.Processes.WriteJob(
+            "refused", $"{AllHospitals}, privacy {{ mode = patient-local, epsilon = 2 }}");
 
         var exitCode = federation.Run(job);
         var failedAttempts = federation.Ask("rounds", "list", "--job", "refused")["failedAttempts"]!.AsArray();
@@ -224,7 +225,8 @@ public sealed class ManyJobsTests
         public Task<string> HubSaysAsync(string text) => Processes.WhoSaysAsync(text, "hub");
 
         /// <summary>Runs a command at the hub, and returns its answer. The command must succeed.</summary>
-        public JsonNode Ask(params string[] command) => RunCommand([.. command, "--identity", Processes.Office.Researcher]);
+        public JsonNode Ask(params string[] command) =>
+            RunCommand([.. command, "--identity", Processes.Office.Researcher]);
 
         public void Submit(string job, string keys) =>
             Ask("job", "submit", Processes.WriteJob(job, keys), "--study", OpenStudy.Usual);

@@ -127,8 +127,8 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>
-    /// Starts all nodes of a clustered hub and all hospitals, waits until each hub node is up, and submits the job. The hub nodes start
-    /// one at a time, because handshakes take seconds while six processes compile their code at once.
+    /// Starts all nodes of a clustered hub and all hospitals, waits until each hub node is up, and submits the job. The
+    /// hub nodes start one at a time, because handshakes take seconds while six processes compile their code at once.
     /// </summary>
     public async Task StartAllAsync()
     {

@@ -14,8 +14,8 @@ using FedActors.Core.Identity;
 namespace FedActors.TestKit;
 
 /// <summary>
-/// An attacker who has a site's identity folder. The hub admits its actor system, which uses Akka's default serializers and
-/// sends frames of any length.
+/// An attacker who has a site's identity folder. The hub admits its actor system, which uses Akka's default serializers
+/// and sends frames of any length.
 /// </summary>
 public sealed class Attacker : IAsyncDisposable
 {

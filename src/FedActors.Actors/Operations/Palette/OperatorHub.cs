@@ -147,7 +147,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             return named;
         var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
         return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(FaultNumber.UnknownJob,
-            $"Several studies have a job '{name}'.", "", $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
+            $"Several studies have a job '{name}'.", "",
+            $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
     }
 
     // Every command finds its jobs in this view. So none can reach a job of another person's study.
@@ -155,7 +156,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         var studies = view.Studies.RemoveAll(study => !Caller.MaySee(study));
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
-        return view with { Studies = studies, Jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study)) };
+        var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));
+        return view with { Studies = studies, Jobs = jobs };
     }
 
     private async Task<T> AskAsync<T>(object question, TimeSpan patience, CancellationToken cancel)

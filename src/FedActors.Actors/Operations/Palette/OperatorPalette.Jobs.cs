@@ -89,7 +89,8 @@ public static partial class OperatorPalette
     {
         var view = await hub.ViewAsync(cancel);
         var (jobs, storage, now) = (view.Jobs, hub.Storage(), hub.Clock.GetUtcNow());
-        var table = TextTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
+        var table = TextTable.Of(
+            ["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
         [
             job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), Time(job.Job.SubmittedAt),
             job.Job.Signed.Author, ReasonOf(job),

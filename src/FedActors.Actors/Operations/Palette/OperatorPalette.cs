@@ -41,8 +41,8 @@ public static partial class OperatorPalette
         Query<ShowStudy>("study", "show", "Shows a study, each hospital's answer, and the study's jobs.",
             "study show heparin", [NameOf("study")], StudyCommands.ShowAsync).For(Everybody),
         Change<SubmitJob>("job", "submit",
-            "Signs a job, and submits it. If the job has failed, submitting the same file again resumes it. Otherwise a "
-                + "second submission changes nothing.",
+            "Signs a job, and submits it. If the job has failed, submitting the same file again resumes it. Otherwise "
+                + "a second submission changes nothing.",
             "job submit table-1.conf --study heparin", [], SubmitAsync).For(Role.Researcher),
         Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
             "job list", [], ListAsync).For(Everybody),

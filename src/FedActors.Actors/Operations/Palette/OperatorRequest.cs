@@ -25,7 +25,8 @@ public abstract record OperatorRequest
 
     /// <param name="Signed">A <see cref="Core.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
     /// <param name="FilePath">The path of the job's file, for error messages.</param>
-    public sealed record SubmitJob(string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file")
+    public sealed record SubmitJob(
+        string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file")
         : OperatorRequest;
 
     public sealed record ListJobs : OperatorRequest;

@@ -17,7 +17,8 @@ internal static class StudyCommands
 {
     private const string NotHeard = "not-heard";
 
-    public static async Task<OperatorReply> ProposeAsync(OperatorHub hub, ProposeStudy request, CancellationToken cancel)
+    public static async Task<OperatorReply> ProposeAsync(
+        OperatorHub hub, ProposeStudy request, CancellationToken cancel)
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
         var (name, wasNew) = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Propose(study), cancel);
@@ -41,8 +42,8 @@ internal static class StudyCommands
             signed = null;
         }
         if (signed is null)
-            throw new FaultException(new Fault(FaultNumber.CommandNotUnderstood, "The signed request cannot be read.", "",
-                "Use the same version of FedActors as the hub."));
+            throw new FaultException(new Fault(FaultNumber.CommandNotUnderstood,
+                "The signed request cannot be read.", "", "Use the same version of FedActors as the hub."));
         if (author(signed) != hub.Caller.Name)
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SignerUnknown,
                 "Another person has signed this request.", hub.Caller.Name, "Only its author can send it."));
@@ -68,7 +69,8 @@ internal static class StudyCommands
     {
         var studies = await AskStudiesAsync(hub, cancel);
         var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
-            ExitCode.Refused, new Fault(FaultNumber.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
+            ExitCode.Refused,
+            new Fault(FaultNumber.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
         var plan = view.Study.Plan;
         var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Study == view.Study.Hash).ToList();
@@ -105,7 +107,9 @@ internal static class StudyCommands
             [PeerText.Safe(version.Name), $"{version.Columns.Length}", string.Join(", ", version.Hospitals)]);
         var lines = new List<string>
         {
-            versions.Count == 0 ? "No hospital offers a dataset." : TextTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows),
+            versions.Count == 0
+                ? "No hospital offers a dataset."
+                : TextTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows),
         };
         if (versions.DistinctBy(version => version.Name).Count() < versions.Count)
             lines.Add("A dataset on several lines has different dictionaries. 'datasets show' names the columns.");
@@ -122,7 +126,8 @@ internal static class StudyCommands
             string.Join('\n', lines));
     }
 
-    public static async Task<OperatorReply> ShowDatasetAsync(OperatorHub hub, ShowDataset request, CancellationToken cancel)
+    public static async Task<OperatorReply> ShowDatasetAsync(
+        OperatorHub hub, ShowDataset request, CancellationToken cancel)
     {
         var catalogue = await hub.AskAsync<Scheduling.Datasets>(new Scheduling.DatasetsWanted(), cancel);
         if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
@@ -140,10 +145,12 @@ internal static class StudyCommands
         };
         var lines = dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(notes);
         return new OperatorReply(
-            document, string.Join('\n', lines.Prepend($"Dataset {request.Name} at {string.Join(", ", usual.Hospitals)}")));
+            document,
+            string.Join('\n', lines.Prepend($"Dataset {request.Name} at {string.Join(", ", usual.Hospitals)}")));
     }
 
-    private static async Task<ImmutableArray<Scheduling.StudyView>> AskStudiesAsync(OperatorHub hub, CancellationToken cancel)
+    private static async Task<ImmutableArray<Scheduling.StudyView>> AskStudiesAsync(
+        OperatorHub hub, CancellationToken cancel)
     {
         var studies = await hub.AskAsync<Scheduling.Studies>(new Scheduling.StudiesWanted(), cancel);
         return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
@@ -179,7 +186,9 @@ internal static class StudyCommands
         var reason = view.Answers.GetValueOrDefault(hospital)?.Reason;
         if (!view.Away.Contains(hospital))
             return reason ?? "It has not answered yet.";
-        return reason is null ? "It is away or suspended." : $"{reason} It is away or suspended, so this may be old.".Trim();
+        if (reason is null)
+            return "It is away or suspended.";
+        return $"{reason} It is away or suspended, so this may be old.".Trim();
     }
 
     private static string Summarise(Scheduling.StudyView view)
@@ -194,8 +203,10 @@ internal static class StudyCommands
         var offers =
             from list in catalogue.Lists
             from dataset in list.Datasets.Where(dataset => dataset.Name == name).Take(1)
-            group (list.Hospital, dataset.Columns) by string.Join('\n', dataset.Columns.Select(column => $"{column}").Order());
-        var versions = offers.Select(same => new DatasetVersion(name, same.First().Columns, [.. same.Select(one => one.Hospital)]));
+            group (list.Hospital, dataset.Columns) by string.Join(
+                '\n', dataset.Columns.Select(column => $"{column}").Order());
+        var versions = offers.Select(
+            same => new DatasetVersion(name, same.First().Columns, [.. same.Select(one => one.Hospital)]));
         return [.. versions.OrderByDescending(version => version.Hospitals.Length)];
     }
 
@@ -205,7 +216,8 @@ internal static class StudyCommands
         return columns.Where(same => same.Count() == 1).Select(single => single.First().Name).Distinct();
     }
 
-    private static JsonArray List<T>(IEnumerable<T> items) => new([.. items.Select(item => JsonValue.Create($"{item}"))]);
+    private static JsonArray List<T>(IEnumerable<T> items) =>
+        new([.. items.Select(item => JsonValue.Create($"{item}"))]);
 
     /// <summary>The hospitals that declare a dataset alike.</summary>
     private sealed record DatasetVersion(
