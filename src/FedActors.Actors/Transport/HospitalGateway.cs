@@ -203,6 +203,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         box.Reply(new SessionProtocol.Mail([]));
         box.Outbox.Restart(end);
         box.IsAway = false;
+        box.LostAt = null;
         box.VersionLogged = null;
         Hospitals.Hear(piece.Hospital);
         Log(box.Lines, LogLevel.InfoLevel, "{Hospital} is attached", piece.Hospital);

@@ -88,7 +88,7 @@ public sealed partial class DeploymentTests
         Assert.That(Context().Matches(compose), Has.Count.EqualTo(2));
         Assert.That(image, Does.Contain("\"/opt/fedactors/fedactors-node.dll\"")
             .And.Contain("\"--config\", \"/etc/fedactors/node.conf\""));
-        foreach (var mount in (string[])[":/etc/fedactors:ro", ":/var/lib/fedactors"])
+        foreach (var mount in (string[])[":/etc/fedactors:ro", ":/var/lib/fedactors\n", ":/var/lib/fedactors/identity"])
             Assert.That(compose.Split(mount), Has.Length.EqualTo(3), mount);
         Assert.That(compose, Does.Contain($"/var/lib/fedactors/{HubConnection.HeardMark} "),
             "The health check looks for this file.");
