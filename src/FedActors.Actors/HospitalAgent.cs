@@ -1,10 +1,7 @@
 using Akka.Actor;
-using Akka.Event;
 using FedActors.Actors.Storage;
 using FedActors.Core.Approvals;
 using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
 using FedActors.Core.Rounds;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
-using FedActors.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Officer;

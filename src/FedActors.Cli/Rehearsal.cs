@@ -289,6 +289,9 @@ internal sealed class Rehearsal : IAsyncDisposable
         var (level, message) = NodeLog.Split(line);
         if (level == "error" && node.Name != Hub)
             _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
+        // The rehearsal plays the officers itself.
+        else if (message.Contains("waits for the data officer", StringComparison.Ordinal))
+            return;
         else if (level == "warning" && _shownWarnings.TryAdd(message, true))
             Say($"  [{node.Name}] {message}");
         else if (TransferProgress.IsProgress(message))

@@ -79,6 +79,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         var used = codes.Where(code => code >= 0).Distinct().Order().ToArray();
         var renumbered = Array.ConvertAll(codes, code => code < 0 ? code : Array.BinarySearch(used, code));
         return new Column(
-            column.Name, renumbered, [.. used.Select(code => column.Words[code])]) { Declared = column.Declared };
+            column.Name, renumbered, [.. used.Select(code => column.Words[code])])
+        { Declared = column.Declared };
     }
 }

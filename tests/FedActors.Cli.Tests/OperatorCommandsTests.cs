@@ -137,7 +137,7 @@ public sealed class OperatorCommandsTests
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
 
-        var (exit, output, error) = 
+        var (exit, output, error) =
             Fedactors.RunHere("stats", job, "--study", "study", "--identity", federation.Office.Researcher, "--json");
 
         Assert.That(exit, Is.Zero, error);

@@ -188,7 +188,7 @@ public sealed class DataOfficerTests : IDisposable
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 
-    private static NUnit.Framework.Constraints.Constraint Refused(FaultNumber number) =>
+    private static NUnit.Framework.Constraints.StartsWithConstraint Refused(FaultNumber number) =>
         Throws.TypeOf<FaultException>().With.Message.StartsWith(number.Code());
 
     // The node checks the signature before it writes this event.

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;

@@ -2,10 +2,8 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Data;
 
 namespace FedActors.Reports.Tests;
 

@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
-using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Simulation.Tests;
 
@@ -72,7 +71,7 @@ public sealed class ProgramUpdateTests
               data.trainer.command = [{{Needs.Python}}, train.py]
             }
             """);
-        var (_, output, error) = 
+        var (_, output, error) =
             Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
         // The hospitals can refuse before the command ends.
         Assert.That(output + error, Does.Contain("is accepted").Or.Contain("was accepted and failed at once"));

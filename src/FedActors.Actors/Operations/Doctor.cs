@@ -12,7 +12,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Operations;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;

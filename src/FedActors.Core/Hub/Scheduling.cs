@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

@@ -3,7 +3,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Rounds;
 

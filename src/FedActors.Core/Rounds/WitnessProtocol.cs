@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
-using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Rounds;
 

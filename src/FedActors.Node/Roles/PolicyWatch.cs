@@ -2,7 +2,6 @@ using Akka.Event;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
-using FedActors.Core.Rounds;
 
 namespace FedActors.Roles;
 

@@ -4,7 +4,6 @@ using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Data;
 using NUnit.Framework.Constraints;
 

@@ -8,7 +8,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
-using FedActors.Data;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Operations;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;

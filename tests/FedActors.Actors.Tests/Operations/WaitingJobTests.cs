@@ -7,7 +7,6 @@ using FedActors.Actors.Transport;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
 using FedActors.Simulation;
 

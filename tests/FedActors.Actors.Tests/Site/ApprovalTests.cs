@@ -53,11 +53,13 @@ public sealed class ApprovalTests : IDisposable
         get
         {
             var roster = new Roster(
-                _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)]) { People = _people };
+                _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)])
+            { People = _people };
             var security = new SiteSecurity(_keys["berlin"], roster, new MaskingPolicy(WithoutNoise: _rule),
                 SecureRandomSource.Instance, new MemorySpool(), RequiresSecureSums: true);
             return new HospitalSite(
-                Hospitals[0], (IHospitalData)null!, security) { Studies = new(_book, _reader, _clock) };
+                Hospitals[0], (IHospitalData)null!, security)
+            { Studies = new(_book, _reader, _clock) };
         }
     }
 

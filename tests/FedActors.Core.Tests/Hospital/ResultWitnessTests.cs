@@ -32,7 +32,8 @@ public sealed class ResultWitnessTests : IDisposable
         var security = new SiteSecurity(_study.Keys[Hospitals[0]], _study.Roster, new MaskingPolicy(),
             SecureRandomSource.Instance, Spool: null!, RequiresSecureSums: false);
         var site = new HospitalSite(
-            Hospitals[0], Data: new MadeUpData(Hospitals[0]), security) { Releases = _releases };
+            Hospitals[0], Data: new MadeUpData(Hospitals[0]), security)
+        { Releases = _releases };
         _machine = new HospitalMachine(site, new ModelCaches());
         _witness = new ResultWitness(_machine);
     }

@@ -4,7 +4,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Tests.Rounds;
 

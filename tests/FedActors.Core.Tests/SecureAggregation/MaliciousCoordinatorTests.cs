@@ -279,7 +279,8 @@ public class MaliciousCoordinatorTests
             AbortCode.Malformed, "case 34");
         Expect(Ids[0], Opening(spec with { Roster = Digest.Of([]) }), AbortCode.ViewMismatch);
         var others = _consortium.Spec(
-            cohort: 3) with { Cohort = Ids[2..], Roster = _consortium.Roster.HashKeys(Ids[2..]) };
+            cohort: 3) with
+        { Cohort = Ids[2..], Roster = _consortium.Roster.HashKeys(Ids[2..]) };
         Expect(Ids[0], Opening(others), AbortCode.NotInvited);
     }
 

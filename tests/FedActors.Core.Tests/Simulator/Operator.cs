@@ -1,5 +1,3 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
 using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 

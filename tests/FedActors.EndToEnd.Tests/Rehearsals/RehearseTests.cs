@@ -191,7 +191,7 @@ public sealed class RehearseTests
         [Values("hub", "milan")] string node)
     {
         using var job = new MadeUpJob("training { algorithm = newton, rounds = 50 }");
-        using var rehearsal = await StartAsync(job, until: "All hospitals are connected");
+        using var rehearsal = await StartAsync(job, until: "All hospitals have approved");
 
         using var victim = FindNode(job, node);
         victim.Kill();

@@ -66,8 +66,8 @@ public sealed class KillTests : IAsyncDisposable
     [Test]
     public async Task A_restarted_hospital_reports_the_restored_ledger_of_another_hospital_to_a_new_hub()
     {
-        Write(rounds: 4, "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2 }",
-            hospital: "secure-sums-only = off", hasLedgers: true);
+        const string Noisy = "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2 }";
+        Write(rounds: 4, Noisy, hospital: "secure-sums-only = off", hasLedgers: true);
         await StartAndWaitForAsync("Job study.small is done");
         foreach (var node in _federation.Nodes)
             await KillAsync(node);
@@ -77,7 +77,12 @@ public sealed class KillTests : IAsyncDisposable
         _federation.DeleteState("hub");
         _federation.DeleteState("paris");
 
-        await StartAndWaitForAsync("FA-6025");
+        _federation.WriteJob("second", Noisy);
+        foreach (var node in _federation.Nodes)
+            _federation.Start(node);
+        // The job may fail before the hub has answered.
+        await _federation.SubmitAsync("second").ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _federation.WhoSaysAsync("FA-6025", "hub");
         Assert.That(_federation.HeardOf("hub"), Does.Match("madrid.*FA-6025|FA-6025.*madrid"));
         Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "a refusal spends no budget");
     }

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json.Serialization;
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 
