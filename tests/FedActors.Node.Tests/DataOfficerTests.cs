@@ -69,7 +69,7 @@ public sealed class DataOfficerTests : IDisposable
         Officer.Approve("trial");
         WritePatients(3);
 
-        Assert.That(() => Officer.Renew("trial"), Refused(FaultNumber.SnapshotsDiffer));
+        Assert.That(FindRefusal(() => Officer.Renew("trial")), Is.EqualTo(FaultNumber.SnapshotsDiffer));
         Assert.That(Officer.Review("trial").Study.Approval!.Patients, Is.EqualTo(100));
     }
 
@@ -78,7 +78,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.Delete(In("opted-out.txt"));
 
-        Assert.That(() => Officer.Approve("trial"), Refused(FaultNumber.OptOutsUnusable));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.OptOutsUnusable));
         Assert.That(Officer.Review("trial").Verdict, Is.EqualTo(Verdict.Pending));
     }
 
@@ -106,7 +106,7 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(patients);
         Receive("second");
 
-        Assert.That(() => Officer.Approve("second"), isFew ? Refused(FaultNumber.SnapshotsDiffer) : Throws.Nothing);
+        Assert.That(FindRefusal(() => Officer.Approve("second")), isFew ? Is.EqualTo(FaultNumber.SnapshotsDiffer) : Is.Null);
         Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings,
             isFew ? Is.Not.Empty : Is.Empty);
     }
@@ -147,7 +147,7 @@ public sealed class DataOfficerTests : IDisposable
         Officer.DeleteUnusedSnapshots();
 
         Assert.That(Snapshots, Is.Empty);
-        Assert.That(() => Officer.Approve("trial"), Refused(FaultNumber.StudyEnded));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.StudyEnded));
     }
 
     [Test]
@@ -163,7 +163,7 @@ public sealed class DataOfficerTests : IDisposable
             File.WriteAllText(withdrawal, "{");
 
         Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(FaultNumber.StudyBookUnusable));
-        Assert.That(() => Officer.Approve("trial"), Refused(FaultNumber.StudyBookUnusable));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.StudyBookUnusable));
     }
 
     [Test]
@@ -188,8 +188,18 @@ public sealed class DataOfficerTests : IDisposable
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 
-    private static NUnit.Framework.Constraints.StartsWithConstraint Refused(FaultNumber number) =>
-        Throws.TypeOf<FaultException>().With.Message.StartsWith(number.Code());
+    private static FaultNumber? FindRefusal(Action decide)
+    {
+        try
+        {
+            decide();
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0].Number;
+        }
+    }
 
     // The node checks the signature before it writes this event.
     private void Receive(string name, Func<StudyPlan, StudyPlan>? change = null)
