@@ -241,7 +241,7 @@ public sealed class FederationTests : IAsyncDisposable
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHubWith("small", server.Section("hub"));
+        var hub = await _federation.StartHubWith("small", node: server.Section("hub"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -260,7 +260,7 @@ public sealed class FederationTests : IAsyncDisposable
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
         var job = _federation.WriteJob();
-        var hub = await _federation.StartHubWith("small", server.Section("hub"));
+        var hub = await _federation.StartHubWith("small", node: server.Section("hub"));
         foreach (var hospital in SmallFederation.Hospitals[..2])
             await _federation.StartHospital(hospital);
         server.Kill();
