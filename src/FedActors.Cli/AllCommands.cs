@@ -1,4 +1,5 @@
 using System.CommandLine;
+using FedActors.Cli.Consoles;
 using FedActors.Simulation;
 
 namespace FedActors.Cli;
@@ -21,6 +22,8 @@ internal sealed class AllCommands
             json,
             SimulateCommand.Create(terminal, simulate, json),
             RehearseCommand.Create(terminal, json),
+            DemoCommand.Create(terminal, json),
+            ConsoleCommand.Create(terminal, json),
             DataCommands.Data(terminal, json),
             DataCommands.Predict(terminal, json),
             StatsCommand.Create(terminal, json),

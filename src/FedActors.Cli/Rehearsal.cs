@@ -54,6 +54,8 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private string Endpoint => $"127.0.0.1:{_managementPort}";
 
+    private string JobFile => _federation.PathOf(Hub, "job.conf");
+
     private HubEndpoint Loopback => HubEndpoint.AtLoopback(Endpoint);
 
     private IEnumerable<string> Sites => _job.Hospitals.Select(hospital => hospital.Site);
@@ -73,6 +75,41 @@ internal sealed class Rehearsal : IAsyncDisposable
         throw new FaultException(ExitCode.Failed, await _failure.Task);
     }
 
+    /// <summary>Starts the nodes, and submits the job. All hospitals but one approve the study.</summary>
+    /// <exception cref="FaultException">FA-8001: a node failed.</exception>
+    public async Task LeaveApprovalAsync(RehearsedStudy study, string site, CancellationToken cancel)
+    {
+        await SuperviseAsync(SubmitAsync());
+        // The consoles tell the visitor what waits.
+        _federation.Logged -= OnLogged;
+
+        async Task SubmitAsync()
+        {
+            await StartNodesAsync(cancel);
+            using var hub = await ConnectAsync(cancel);
+            var researcher = new Researcher(hub, _terminal);
+            await ProposeAsync(study, hub, researcher, cancel);
+            await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(study, other, cancel)));
+            var request = await researcher.SignJobAsync(study.Name, JobFile, text: null, cancel);
+            await OperatorCommands.AnswerAsync(hub, request, cancel);
+        }
+    }
+
+    /// <summary>Waits for some work, unless a node fails first.</summary>
+    /// <exception cref="FaultException">FA-8001: a node failed.</exception>
+    public async Task SuperviseAsync(Task work)
+    {
+        if (await Task.WhenAny(work, _failure.Task) != work)
+            throw new FaultException(ExitCode.Failed, await _failure.Task);
+        await work;
+    }
+
+    /// <summary>Connects to the hub as the rehearsal's researcher.</summary>
+    public Task<HubEndpoint> ConnectAsync(CancellationToken cancel) =>
+        HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _terminal, cancel);
+
+    public string LocateNodeFile(string site) => _federation.PathOf(site, "node.conf");
+
     /// <summary>Says how to reach the nodes, and waits for Ctrl+C. The user may now stop and start nodes.</summary>
     public async Task KeepAsync(CancellationToken cancel)
     {
@@ -81,10 +118,12 @@ internal sealed class Rehearsal : IAsyncDisposable
 
             The nodes run until you press Ctrl+C. In another terminal, try:
               fedactors job list --node {Endpoint}
+              fedactors console --identity {_federation.IdentityOf(LocalFederation.Researcher)}
+              fedactors console --config {LocateNodeFile(Sites.First())}
               fedactors study show {RehearsedJob.Study} --identity {_federation.IdentityOf(LocalFederation.Researcher)}
-              fedactors study show {RehearsedJob.Study} --config {_federation.PathOf(Sites.First(), "node.conf")}
-              fedactors releases list --config {_federation.PathOf(Sites.First(), "node.conf")}
-              fedactors doctor --config {_federation.PathOf(Sites.First(), "node.conf")}
+              fedactors study show {RehearsedJob.Study} --config {LocateNodeFile(Sites.First())}
+              fedactors releases list --config {LocateNodeFile(Sites.First())}
+              fedactors doctor --config {LocateNodeFile(Sites.First())}
             """);
         var ends = _federation.Nodes.Values.Select(async node =>
         {
@@ -106,20 +145,20 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         var began = _terminal.Clock.GetTimestamp();
         await StartNodesAsync(cancel);
-        var laptop = _federation.IdentityOf(LocalFederation.Researcher);
-        var file = _federation.PathOf(Hub, "job.conf");
-        await File.WriteAllTextAsync(file, _job.Text, cancel);
-        using var hub = await HubEndpoint.ConnectAsync(laptop, _terminal, cancel);
+        using var hub = await ConnectAsync(cancel);
         var researcher = new Researcher(hub, _terminal);
-        await ApproveStudyAsync(hub, researcher, cancel);
+        var study = new RehearsedStudy(RehearsedJob.Study, $"A rehearsal of the job {_job.Plan.Name} on one machine.");
+        await ProposeAsync(study, hub, researcher, cancel);
+        foreach (var site in Sites)
+            await ApproveAsync(study, site, cancel);
         lock (_starting)
             _restartsNodes = _job.IsExact;
-        Say($"All hospitals have approved the study. Submitting {file}.");
+        Say($"All hospitals have approved the study. Submitting {JobFile}.");
         var story = _job.Opened.Source.Story;
         var result = await RepeatIfHubIsAwayAsync(async () =>
         {
             // A second submission of the same job changes nothing.
-            var request = await researcher.SignJobAsync(RehearsedJob.Study, file, text: null, cancel);
+            var request = await researcher.SignJobAsync(study.Name, JobFile, text: null, cancel);
             var name = $"{(await OperatorCommands.AnswerAsync(hub, request, cancel))["job"]}";
             await WatchAsync(hub, name, cancel);
             return await OperatorCommands.ExportAsync(hub, name, _folder, story, _terminal, cancel);
@@ -155,28 +194,29 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task ApproveStudyAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    private async Task ProposeAsync(RehearsedStudy study, HubEndpoint hub, Researcher researcher, CancellationToken cancel)
     {
         var file = _federation.PathOf(Hub, "study.conf");
-        await File.WriteAllTextAsync(file, _job.WriteStudy("job.conf", _terminal.Clock.GetUtcNow()), cancel);
+        await File.WriteAllTextAsync(JobFile, _job.Text, cancel);
+        await File.WriteAllTextAsync(file, _job.WriteStudy(study, "job.conf", _terminal.Clock.GetUtcNow()), cancel);
         await OperatorCommands.AnswerAsync(hub, researcher.SignStudy(file), cancel);
-        var officers = Sites.ToDictionary(
-            site => site,
-            site => new DataOfficer(NodeFile.Read(_federation.PathOf(site, "node.conf")), "rehearsal", _terminal.Clock));
-        await WaitForAsync(
-            () => Task.FromResult<string[]>([.. Sites.Where(site => officers[site].ListStudies().IsEmpty)]), cancel);
-        foreach (var officer in officers.Values)
-            await Task.Run(() => officer.Approve(RehearsedJob.Study, RehearsedJob.UnplannedJobs), cancel);
+    }
+
+    private async Task ApproveAsync(RehearsedStudy study, string site, CancellationToken cancel)
+    {
+        var officer = new DataOfficer(NodeFile.Read(LocateNodeFile(site)), "rehearsal", _terminal.Clock);
+        await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
+        await Task.Run(() => officer.Approve(study.Name, RehearsedJob.UnplannedJobs), cancel);
     }
 
     private NodeProcess Start(string site, string nodeFile, int restarts = 0)
     {
         var node = _federation.Start(new NodeLaunch(site, nodeFile));
-        _ = SuperviseAsync(node, nodeFile, restarts);
+        _ = WatchNodeAsync(node, nodeFile, restarts);
         return node;
     }
 
-    private async Task SuperviseAsync(NodeProcess node, string nodeFile, int restarts)
+    private async Task WatchNodeAsync(NodeProcess node, string nodeFile, int restarts)
     {
         var exitCode = await node.Ended;
         if (restarts > 0 && NodeLog.RunsAlready(node.Lines))

@@ -3,6 +3,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Officer;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,6 +1,9 @@
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -58,6 +61,25 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var own = snapshot.HoldOut(job.Evaluation.HeldOut).Select(filter.Apply, snapshot.Table.Keep(columns));
         var tables = new TabularTrainer(own.Train, own.Test, log, snapshot.Source.Query);
         var trainer = trainers.Open(job, tables, () => new PatientFolder(own.Train, own.Test, snapshot.Source));
-        return new JobPatients(own.Train, own.Test, trainer) { Excluded = own.Excluded, WantsAdvice = true };
+        return new JobPatients(own.Train, own.Test, trainer)
+        {
+            Excluded = own.Excluded,
+            WantsAdvice = true,
+            OnTested = (plan, weights, rows) => KeepTest(plan, weights, rows, isHeldOut: own.Test.Count > 0),
+        };
+    }
+
+    // A failure here may depend on the patients. So it must change nothing that the hub can see.
+    private void KeepTest(JobPlan job, GlobalModel weights, Predictions rows, bool isHeldOut)
+    {
+        try
+        {
+            var model = $"{weights.As(job.Model.Layout).ParametersHash}";
+            snapshots.KeepTest(job.Name, OwnTest.Measure(job, model, rows, isHeldOut));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            log($"The figures of job {job.Name} for this hospital's own patients are not kept: {e.GetType().Name}.");
+        }
     }
 }

@@ -1,4 +1,7 @@
 using System.Security.Cryptography;
+using System.Text.Json;
+using FedActors.Analyses.Validation;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
@@ -46,6 +49,24 @@ public sealed class SnapshotStore(SnapshotFolder folder)
             return PatientMarks.Read(reader);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Keeps how a job's final model does on this hospital's patients.</summary>
+    /// <exception cref="IOException">The folder cannot be written.</exception>
+    public void KeepTest(string job, OwnTest test) =>
+        WriteFile(NameTest(job), writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(test, ResultJson.Compact)));
+
+    /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
+    public OwnTest? FindTest(string job)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<OwnTest>(File.ReadAllBytes(NameTest(job)), ResultJson.Compact);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
             return null;
         }
@@ -112,6 +133,8 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     }
 
     private string Name(Digest hash, string kind) => Path.Combine(folder.Path, $"{hash}.{kind}");
+
+    private string NameTest(string job) => Path.Combine(folder.Path, $"{job}.test.json");
 
     private void Publish(Draft draft)
     {

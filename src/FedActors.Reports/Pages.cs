@@ -1,8 +1,10 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
+using FedActors.Analyses.Export;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Consoles;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -12,7 +14,7 @@ namespace FedActors.Reports;
 /// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
 public static class Pages
 {
-    internal static MarkupString Style { get; } = ReadStyle();
+    internal static MarkupString Style { get; } = new(ReadResource("report.css"));
 
     /// <summary>The report of a job with a model.</summary>
     public static string Render(ModelView view) => Render<ModelReport>(view);
@@ -31,6 +33,21 @@ public static class Pages
         Render(new ModelView(empty, plan.Model, DataStory.None));
     });
 
+    /// <summary>The report of a federation's result.</summary>
+    public static string Render(JobResult result) => result.Model is null
+        ? Render(new DescribedPatients(result, DataStory.None, IsSimulation: false))
+        : Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None));
+
+    /// <summary>A page of a console.</summary>
+    public static string Render(Frame frame) => Render<Shell>(frame);
+
+    /// <summary>The text of <c>report.css</c>, <c>console.css</c> or <c>live.js</c>.</summary>
+    public static string ReadResource(string name)
+    {
+        using var reader = new StreamReader(typeof(Pages).Assembly.GetManifestResourceStream(name)!);
+        return reader.ReadToEnd();
+    }
+
     private static string Render<TPage>(object view) where TPage : IComponent
     {
         using var renderer = new HtmlRenderer(new Services(), NullLoggerFactory.Instance);
@@ -40,12 +57,6 @@ public static class Pages
             (await renderer.RenderComponentAsync<TPage>(parameters)).ToHtmlString());
         // Signs stay on their number's line.
         return rendering.GetAwaiter().GetResult().Replace(" %", "\u00a0%").Replace("&lt; ", "&lt;\u00a0");
-    }
-
-    private static MarkupString ReadStyle()
-    {
-        using var reader = new StreamReader(typeof(Pages).Assembly.GetManifestResourceStream("report.css")!);
-        return new MarkupString(reader.ReadToEnd());
     }
 
     // The default encoder would write letters such as ε as numbers.

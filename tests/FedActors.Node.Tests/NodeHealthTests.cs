@@ -27,7 +27,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         "fedactors_hub_contact_timestamp_seconds", "fedactors_members_expiry_timestamp_seconds",
         "fedactors_privacy_epsilon_limit", "fedactors_privacy_epsilon_spent",
         "fedactors_ready", "fedactors_round_phase", "fedactors_round_phase_duration_seconds",
-        "fedactors_round_traffic_bytes_total", "fedactors_rounds_total",
+        "fedactors_round_traffic_bytes_total", "fedactors_rounds_total", "fedactors_waiting",
+        "fedactors_waiting_longest_seconds",
     ];
 
     private readonly SmallFederation _federation = new(Hospitals);

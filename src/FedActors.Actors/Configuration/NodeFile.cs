@@ -34,6 +34,7 @@ public static class NodeFile
             role == NodeRole.Hospital ? ReadHospital(node.Section("hospital")) : null)
         {
             Log = Names.Read<LogFormat>(node, "log"),
+            Webhook = SafeAddress.Read(node, "webhook", node.Text("webhook", "")),
         };
         logsAs?.Invoke(plan.Log);
         if (plan is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
@@ -63,7 +64,10 @@ public static class NodeFile
                 ReadManagement(reader.Section("management")),
                 address.Length > 0 ? HostPort.Read(reader, "address", address) : null,
                 ReadCluster(reader.Section("cluster")),
-                (int)reader.Integer("petabridge-port", 1, 65_535));
+                (int)reader.Integer("petabridge-port", 1, 65_535))
+            {
+                StuckAfter = reader.Duration("stuck-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
+            };
             reader.Done();
             return hub;
         }
@@ -162,6 +166,7 @@ public static class NodeFile
                 OptedOut = reader.FilePath("opted-out", "") is { Length: > 0 } optedOut ? optedOut : null,
                 ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
                 Management = ReadManagement(reader.Section("management")),
+                Console = ConsolePlan.Read(reader.Section("console")),
             };
             reader.Done();
             if (attachment == Attachment.Member && cluster is null)

@@ -24,6 +24,9 @@ public sealed record NodePlan(
     HospitalPlan? Hospital)
 {
     public LogFormat Log { get; init; } = LogFormat.Text;
+
+    /// <summary>Gets a message when a person is needed; null if nobody is told. The address may be a secret.</summary>
+    public Uri? Webhook { get; init; }
 }
 
 /// <param name="Listen">The address to listen on for hospitals. Empty for the host in the members file.</param>
@@ -36,6 +39,9 @@ public sealed record HubPlan(
     string Listen, TimeSpan Patience, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
     int PetabridgePort)
 {
+    /// <summary>How long a job may go without a committed round before the webhook hears of it.</summary>
+    public TimeSpan StuckAfter { get; init; } = TimeSpan.FromMinutes(30);
+
     // On Linux, only root may listen on ports below this one.
     private const int FirstFreePort = 1024;
     private const int DefaultManagementPort = 7072;
@@ -117,6 +123,8 @@ public sealed record HospitalPlan(
 
     /// <summary>The management endpoint; null if it is off.</summary>
     public ManagementPlan? Management { get; init; }
+
+    public ConsolePlan Console { get; init; } = new(Port: null, TimeSpan.Zero, Intranet: null);
 }
 
 /// <param name="Policy">The data officer's file.</param>

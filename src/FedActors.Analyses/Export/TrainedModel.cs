@@ -125,6 +125,29 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
 
+    /// <summary>What a result says about its model. A report needs no more than this.</summary>
+    /// <param name="result">Has a <see cref="JobResult.Model"/>.</param>
+    public static ModelPlan ReadPlan(JobResult result)
+    {
+        var model = ReadSettings(result.Model!);
+        return Preparation.Of(model).In(model);
+    }
+
+    private static ModelPlan ReadSettings(JsonNode json)
+    {
+        var model = ModelSettings.Read(EnumText.Parse<ModelKind>((string)json["kind"]!), json) with
+        {
+            Meaning = [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
+        };
+        if (json["layout"] is not JsonArray layout)
+            return model;
+        return model with
+        {
+            Tensors = [.. layout.Select(line => (string)line!)],
+            Element = EnumText.Parse<ElementType>((string)json["numbers"]!),
+        };
+    }
+
     private static TrainedModel Read(Func<JsonNode> parse, string file, GlobalModel? weights = null)
     {
         try
@@ -132,17 +155,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             var json = parse();
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
-            var model = ModelSettings.Read(EnumText.Parse<ModelKind>((string)json["kind"]!), json) with
-            {
-                Meaning = [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
-            };
-            if (json["layout"] is JsonArray layout)
-                model = model with
-                {
-                    Tensors = [.. layout.Select(line => (string)line!)],
-                    Element = EnumText.Parse<ElementType>((string)json["numbers"]!),
-                };
-            else if (model.Kind == ModelKind.External)
+            var model = ReadSettings(json);
+            if (json["layout"] is null && model.Kind == ModelKind.External)
             {
                 (var stored, weights) = ReadWeightsBeside(file);
                 model = model with { Tensors = stored.Lines, Element = stored.Element };

@@ -1,3 +1,6 @@
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
@@ -15,6 +18,9 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     /// <summary>Whether the hospital has a log of its own for advice about its data. A simulation has none.</summary>
     public bool WantsAdvice { get; init; }
 
+    /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
+    public Action<JobPlan, GlobalModel, Predictions>? OnTested { get; init; }
+
     /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
 
@@ -30,7 +36,7 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
 
     /// <summary>A simulated hospital has only these rows.</summary>
     public ValueTask<IJobData> OpenAsync(
-        Core.Jobs.JobPlan job, Core.Identity.Digest snapshot, CancellationToken stop) => new(this);
+        JobPlan job, Core.Identity.Digest snapshot, CancellationToken stop) => new(this);
 
     public ValueTask DisposeAsync() => Trainer.DisposeAsync();
 }

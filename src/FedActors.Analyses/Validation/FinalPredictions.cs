@@ -24,6 +24,8 @@ internal static class FinalPredictions
             return known.Rows;
         var rows = await PredictAsync(patients.Trainer, plan, weights, stop);
         Known.AddOrUpdate(patients, new Predicted(PlanHash.Of(plan), weights.Hash, rows));
+        if (rows is not null)
+            patients.OnTested?.Invoke(plan, weights, rows);
         return rows;
     }
 

@@ -27,8 +27,13 @@ internal sealed class NoisyTestQuestion(JobPlan plan, GlobalModel weights) : ITa
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
         throw new NotSupportedException("This question has no answer without noise.");
 
-    public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
-        new(new ClippedCells([.. ListCells(patients.Train, 0), .. ListCells(patients.Test, 2 * Bins)]));
+    public async ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop)
+    {
+        // The hospital's own figures need no noise, because they stay there.
+        if (patients.OnTested is not null)
+            await FinalPredictions.GetAsync(patients, plan, weights, stop);
+        return new ClippedCells([.. ListCells(patients.Train, 0), .. ListCells(patients.Test, 2 * Bins)]);
+    }
 
     // For each patient: the cell of each row.
     private IEnumerable<int[]> ListCells(Records records, int first)

@@ -284,6 +284,12 @@ public enum FaultNumber
     ResultChanged = 8212,
     SignatureWrong = 8213,
 
+    ConsoleUnavailable = 8300,
+    LoginNeeded = 8301,
+    FormNotGenuine = 8302,
+    WebhookFailed = 8303,
+    PageUnknown = 8304,
+
     Unexpected = 9001,
 }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -84,6 +85,10 @@ public sealed record HospitalSite(
 
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
     public IReleaseRecord? Releases { get; init; }
+
+    /// <summary>Gets the name of a job and its <c>result.json</c>, unless the hospital disputes it. It never throws.
+    /// </summary>
+    public Action<string, ImmutableArray<byte>> KeepResult { get; init; } = (_, _) => { };
 
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;

@@ -26,6 +26,8 @@ public sealed record SigningTask(
         try
         {
             var link = Site.Releases?.Append(ReleaseEntry.DescribeSignature(Job, Permit, statement));
+            if (answer.Verdict != ResultVerdict.Differs)
+                Site.KeepResult(Job, Offer.Result);
             answer = answer with { Link = link.GetValueOrDefault() };
             return new Answered(this, answer.Sign(claim, Site.Security!.Key));
         }

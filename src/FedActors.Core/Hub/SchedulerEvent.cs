@@ -74,7 +74,7 @@ public abstract record SchedulerEvent(DateTimeOffset At)
         DateTimeOffset At, ImmutableArray<ScheduledJob> Jobs, ImmutableArray<HospitalSuspended> Suspended,
         ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At)
     {
-        public ImmutableArray<SignedStudy> Studies { get; init; } = [];
+        public ImmutableArray<StudyProposed> Studies { get; init; } = [];
     }
 }
 

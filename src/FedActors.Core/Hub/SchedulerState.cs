@@ -58,7 +58,10 @@ public sealed record SchedulerState
     public ImmutableList<ScheduledJob> Jobs { get; private init; } = [];
 
     /// <summary>In the order of their proposal.</summary>
-    public ImmutableList<SignedStudy> Studies { get; private init; } = [];
+    public ImmutableList<SchedulerEvent.StudyProposed> Proposals { get; private init; } = [];
+
+    /// <inheritdoc cref="Proposals"/>
+    public IEnumerable<SignedStudy> Studies => Proposals.Select(proposal => proposal.Study);
 
     /// <summary>Suspended hospitals and the reasons. Rounds do not invite them.</summary>
     public ImmutableSortedDictionary<HospitalId, string> Suspended { get; private init; } =
@@ -76,14 +79,14 @@ public sealed record SchedulerState
 
     public ScheduledJob? Find(string name) => Positions.TryGetValue(name, out var position) ? Jobs[position] : null;
 
-    public SignedStudy? FindStudy(Digest hash) => Studies.Find(study => study.Hash == hash);
+    public SignedStudy? FindStudy(Digest hash) => Studies.FirstOrDefault(study => study.Hash == hash);
 
     /// <summary>Accepts a new study. The same study again changes nothing.</summary>
     public Decision<SchedulerEvent> DecidePropose(SignedStudy study, DateTimeOffset now)
     {
         if (FindStudy(study.Hash) is not null)
             return Decision<SchedulerEvent>.Accept();
-        return Studies.Exists(known => known.Plan.Name == study.Plan.Name)
+        return Studies.Any(known => known.Plan.Name == study.Plan.Name)
             ? Decision<SchedulerEvent>.Reject($"There is another study '{study.Plan.Name}' already.")
             : Decision<SchedulerEvent>.Accept(new SchedulerEvent.StudyProposed(now, study));
     }
@@ -161,7 +164,7 @@ public sealed record SchedulerState
     {
         var suspended = Suspended.Select(pair => new SchedulerEvent.HospitalSuspended(now, pair.Key, pair.Value));
         var snapshot = new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
-        return snapshot with { Studies = [.. Studies] };
+        return snapshot with { Studies = [.. Proposals] };
     }
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
@@ -181,7 +184,7 @@ public sealed record SchedulerState
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
             Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { GivenStart = e.GivenStart }),
-        SchedulerEvent.StudyProposed e => this with { Studies = Studies.Add(e.Study) },
+        SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Reason = e.Reason, IsToEnd = true }),
         SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
@@ -206,7 +209,7 @@ public sealed record SchedulerState
     private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
     {
         Jobs = [.. snapshot.Jobs],
-        Studies = [.. snapshot.Studies],
+        Proposals = [.. snapshot.Studies],
         Positions = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
         Suspended = snapshot.Suspended.ToImmutableSortedDictionary(one => one.Hospital, one => one.Reason),
         Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),

@@ -34,7 +34,7 @@ public static class Scheduling
     /// <param name="Away">The hospitals that could not be asked now. Their answers may be old.</param>
     public sealed record StudyView(
         SignedStudy Study, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers,
-        ImmutableArray<HospitalId> Away);
+        ImmutableArray<HospitalId> Away, DateTimeOffset ProposedAt);
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
     public sealed record DatasetsWanted;

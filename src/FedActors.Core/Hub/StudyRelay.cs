@@ -215,14 +215,15 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         return new Scheduling.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
     }
 
-    private Scheduling.Studies DescribeStudies() => new([.. scheduler.State.Studies.Select(Describe)]);
+    private Scheduling.Studies DescribeStudies() => new([.. scheduler.State.Proposals.Select(Describe)]);
 
-    private Scheduling.StudyView Describe(SignedStudy study)
+    private Scheduling.StudyView Describe(SchedulerEvent.StudyProposed proposal)
     {
+        var study = proposal.Study;
         var answered = study.Plan.Hospitals.Where(hospital => FindPartner(hospital).Answers.ContainsKey(study.Hash));
         var answers = answered.ToImmutableDictionary(
             hospital => hospital, hospital => _partners[hospital].Answers[study.Hash]);
-        return new Scheduling.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached));
+        return new Scheduling.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached), proposal.At);
     }
 
     // A suspended hospital gets no message either.

@@ -2,9 +2,10 @@ using Akka.Actor;
 using Akka.Hosting;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Logs;
-using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Membership;
+using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Transport;
+using FedActors.Consoles;
 using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Management;
@@ -132,12 +133,18 @@ public sealed class Node : IAsyncDisposable
         services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
         services.AddHealthChecks().AddCheck<DiskCheck>("disk").AddCheck<MembershipCheck>("membership");
         if (_plan.Role == NodeRole.Hub)
+        {
             AddRole<HubRole, HubCheck>(services);
+            services.AddSingleton<INeeds, StuckJobs>();
+        }
         else
         {
             AddRole<HospitalRole, HospitalCheck>(services);
-            services.AddHostedService<SnapshotSweep>();
+            services.AddSingleton<INeeds, WaitingApprovals>().AddHostedService<SnapshotSweep>();
+            services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
         }
+        if (_plan.Webhook is not null)
+            services.AddHostedService<Webhook>();
         services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipChores>();
     }
 

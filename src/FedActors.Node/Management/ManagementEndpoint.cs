@@ -64,7 +64,8 @@ internal sealed class ManagementEndpoint
     private static void AddServices(IServiceCollection services, ManagementPlan management)
     {
         services.AddSingleton(management).AddSingleton<ManagementEndpoint>();
-        services.AddSingleton(_ => CollectMetrics()).AddHostedService<NodeGauges>();
+        services.AddSingleton(_ => CollectMetrics());
+        services.AddSingleton<NodeGauges>().AddHostedService(provider => provider.GetRequiredService<NodeGauges>());
         OperatorRoutes.AddServices(services);
     }
 
@@ -94,7 +95,9 @@ internal sealed class ManagementEndpoint
     private static async Task CheckFirstAsync(HttpContext context, RequestDelegate next)
     {
         var health = context.RequestServices.GetRequiredService<NodeHealth>();
-        await Task.WhenAny(health.CheckAsync(CancellationToken.None), Task.Delay(LongestCheck));
+        var gauges = context.RequestServices.GetRequiredService<NodeGauges>();
+        var checks = Task.WhenAll(health.CheckAsync(CancellationToken.None), gauges.LookAsync());
+        await Task.WhenAny(checks, Task.Delay(LongestCheck));
         await next(context);
     }
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Roles;
 using Microsoft.Extensions.Hosting;
@@ -13,10 +14,11 @@ namespace FedActors.Monitoring;
 /// <param name="hub">Null at a hospital.</param>
 /// <param name="hospital">Null at a hub.</param>
 internal sealed class NodeGauges(
-    NodePlan plan, MemberIdentity identity, NodeHealth health, IMeterFactory meters, HubCheck? hub = null,
-    HospitalRole? hospital = null) : IHostedService
+    NodePlan plan, MemberIdentity identity, NodeHealth health, IMeterFactory meters, INeeds needs,
+    TimeProvider clock, HubCheck? hub = null, HospitalRole? hospital = null) : IHostedService
 {
     private readonly Meter _meter = meters.Create(NodeMetrics.Name);
+    private volatile IReadOnlyList<Need>? _needs;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -32,6 +34,11 @@ internal sealed class NodeGauges(
             "When the certificate of this node expires.");
         _meter.CreateObservableGauge("fedactors.members.expiry.timestamp",
             () => identity.Members.List.Expires.ToUnixTimeSeconds(), "s", "When this node's members file expires.");
+        _meter.CreateObservableGauge("fedactors.waiting", () => MeasureNeeds(waiting => waiting.Count), null,
+            "The approvals that wait for the data officer, or the jobs that wait or are stuck at the hub.");
+        _meter.CreateObservableGauge("fedactors.waiting.longest", () => MeasureNeeds(waiting =>
+            waiting.Select(need => (clock.GetUtcNow() - need.Since).TotalSeconds).DefaultIfEmpty().Max()), "s",
+            "How long the oldest of them has waited.");
         if (hub is not null)
             MeasureHub(hub);
         if (hospital is not null)
@@ -40,6 +47,24 @@ internal sealed class NodeGauges(
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Looks at what waits, for the next measurement. The gauges are absent while the node cannot tell.</summary>
+    public async Task LookAsync()
+    {
+        try
+        {
+            _needs = await needs.ListAsync(CancellationToken.None);
+        }
+        catch (FaultException)
+        {
+            _needs = null;
+        }
+    }
+
+    private IEnumerable<Measurement<double>> MeasureNeeds(Func<List<Need>, double> measure) => _needs is { } all
+        ? needs.Kinds.Select(kind =>
+            new Measurement<double>(measure([.. all.Where(need => need.Kind == kind)]), Label("kind", kind)))
+        : [];
 
     private void MeasureHub(HubCheck check) => _meter.CreateObservableGauge("fedactors.hospital.connected",
         () => check.Connections.Select(one => new Measurement<int>(one.Value ? 1 : 0, Label("hospital", $"{one.Key}"))),

@@ -14,6 +14,9 @@ namespace FedActors.Officer;
 /// <param name="Verdict">Where the study stands at this hospital, as a word.</param>
 public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<ApprovalPage.Section> Sections)
 {
+    public const string WarningsHeading = "Read this first";
+    public const string CommandsHeading = "How to decide, and how to stop";
+
     private const int Width = 100;
 
     /// <param name="Paragraphs">A paragraph that begins with spaces belongs to the one before.</param>
@@ -23,7 +26,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     {
         Section[] sections =
         [
-            Collect("Read this first", review.ListWarnings()),
+            Collect(WarningsHeading, review.ListWarnings()),
             Collect("Who asks", DescribePeople(review)),
             Collect("Why", DescribePurpose(review.Plan)),
             Collect("Which patients and columns", DescribeData(review)),
@@ -32,11 +35,14 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             Collect("Privacy budget", DescribeBudget(review)),
             Collect("Remaining risks", DescribeRisks(review)),
             Collect("Decisions so far", ListDecisions(review.Study).Select(DescribeDecision)),
-            Collect("How to decide, and how to stop", DescribeCommands(review)),
+            Collect(CommandsHeading, DescribeCommands(review)),
         ];
         return new ApprovalPage(
             review.Plan.Name, EnumText.Of(review.Verdict), [.. sections.Where(section => !section.Paragraphs.IsEmpty)]);
     }
+
+    /// <summary>What one job of the study asks, as the page says it.</summary>
+    public static Section Describe(StudyJob job, string stage) => Collect(job.Plan.ShortName, DescribeJob(job, stage));
 
     /// <summary>A researcher's text without characters that could hide or reorder words. Nothing is cut off.</summary>
     public static string Clean(string text) => string.Concat(text.EnumerateRunes().Select(letter =>
@@ -108,7 +114,10 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         var dictionary = FindDictionary(review);
         var declared = dictionary.Entries.Where(entry => review.Plan.Covers(entry.Name)).Select(entry => entry.Name);
         foreach (var name in declared.Union(review.Plan.Columns, StringComparer.OrdinalIgnoreCase))
-            yield return dictionary.Find(name)?.Label is { Length: > 0 } label ? $"  {name}: {label}" : $"  {name}";
+        {
+            var meaning = name.EndsWith('*') ? "every such column that you declare" : dictionary.Find(name)?.Label;
+            yield return meaning is { Length: > 0 } ? $"  {name}: {meaning}" : $"  {name}";
+        }
     }
 
     // The labels are the hospital's own.

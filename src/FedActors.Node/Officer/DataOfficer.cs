@@ -15,12 +15,14 @@ namespace FedActors.Officer;
 /// </summary>
 public sealed class DataOfficer
 {
+    // A console makes a new officer for each request. Each job is still read only once.
+    private static readonly StudyReader Reader = new(FederationJob.Parse, HospitalTrainers.Kind.Analyses);
+
     private readonly NodePlan _node;
     private readonly string _officer;
     private readonly TimeProvider _clock;
     private readonly StudyBookFile _book;
     private readonly SnapshotStore _snapshots;
-    private readonly StudyReader _reader = new(FederationJob.Parse, HospitalTrainers.Kind.Analyses);
 
     /// <param name="officer">The name that the decisions carry.</param>
     /// <exception cref="FaultException">The node is a hub.</exception>
@@ -44,20 +46,27 @@ public sealed class DataOfficer
     public ImmutableArray<StudyReview> ListStudies()
     {
         var book = _book.ReadOrThrow();
-        return [.. book.Studies.Select(study => new StudyReview(_node, _reader, book, study, Now))];
+        return [.. book.Studies.Select(study => new StudyReview(_node, Reader, book, study, Now))];
+    }
+
+    /// <summary>One study, without a look at the dataset.</summary>
+    /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
+    public StudyReview Glance(string name)
+    {
+        var book = _book.ReadOrThrow();
+        return new StudyReview(_node, Reader, book, Find(book, name), Now);
     }
 
     /// <summary>Everything about one study. If it is not approved, this runs the dataset's query.</summary>
     /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
     public StudyReview Review(string name)
     {
-        var book = _book.ReadOrThrow();
-        var review = new StudyReview(_node, _reader, book, Find(book, name), Now);
+        var review = Glance(name);
         if (review.Verdict is Verdict.Approved or Verdict.Ended)
             return review;
         try
         {
-            return review with { Candidate = SnapshotCandidate.Take(_node, book, review.Study, _snapshots) };
+            return review with { Candidate = SnapshotCandidate.Take(_node, review.Book, review.Study, _snapshots) };
         }
         catch (FaultException e)
         {

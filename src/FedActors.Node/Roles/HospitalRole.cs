@@ -68,6 +68,9 @@ internal sealed class HospitalRole : IRole
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
     public SitePrivacy? Privacy => _policy?.Read();
 
+    /// <summary>What the check of each dataset found at the node's start.</summary>
+    public ImmutableArray<CheckedDataset> Datasets => _patients.Loaded.Datasets;
+
     /// <summary>When the hub was last heard; null if it never was.</summary>
     public DateTimeOffset? HeardAt => File.Exists(HeardMark) ? File.GetLastWriteTimeUtc(HeardMark) : null;
 
@@ -135,6 +138,7 @@ internal sealed class HospitalRole : IRole
             Updates = PolicyFile.DefaultUpdates,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
             Releases = OpenReleases(),
+            KeepResult = KeepResult,
         };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
@@ -159,6 +163,18 @@ internal sealed class HospitalRole : IRole
         };
         var downloads = Path.Combine(_plan.Data, "models");
         return system.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
+    }
+
+    private void KeepResult(string job, ImmutableArray<byte> result)
+    {
+        try
+        {
+            new KeptResults(_plan.Data).Keep(job, result.AsSpan());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.Warning("This hospital cannot keep its copy of the result of job {Job}: {Reason}", job, e.Message);
+        }
     }
 
     // The node starts anyway. It declines each round until the record can be written again.

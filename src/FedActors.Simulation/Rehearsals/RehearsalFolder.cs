@@ -12,10 +12,13 @@ public static class RehearsalFolder
     /// <summary>Holds the federation's roots and its list of members.</summary>
     public const string Office = "office";
 
+    /// <summary>Holds the job and the biopsies of the demo.</summary>
+    public const string Sample = "demo-job";
+
     private const string Marker = ".rehearsal";
 
     private static readonly string[] Entries =
-        [Nodes, Office, "result.json", "model.json", "model.safetensors", "model.onnx", "report.html"];
+        [Nodes, Office, Sample, "result.json", "model.json", "model.safetensors", "model.onnx", "report.html"];
 
     /// <summary>Locks the folder, and removes an earlier rehearsal from it.</summary>
     /// <exception cref="FaultException">FA-3001 to FA-3003: the folder cannot be written, is in use, or holds other

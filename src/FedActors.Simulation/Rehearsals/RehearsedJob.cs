@@ -86,10 +86,10 @@ public sealed class RehearsedJob
 
     /// <summary>A study file that plans this job, and allows every declared column.</summary>
     /// <param name="jobFile">The name of the file with <see cref="Text"/>.</param>
-    public string WriteStudy(string jobFile, DateTimeOffset now) => $$"""
+    public string WriteStudy(RehearsedStudy study, string jobFile, DateTimeOffset now) => $$"""
         study {
-          name = {{Study}}
-          purpose = "A rehearsal of the job {{Plan.Name}} on one machine."
+          name = {{study.Name}}
+          purpose = "{{study.Purpose}}"
           ends = {{now.AddDays(30):yyyy-MM-dd}}
           people = [{{LocalFederation.Researcher}}]
           hospitals = {{HoconWriter.List(Hospitals.Select(one => one.Site)).ToJsonString()}}
@@ -170,3 +170,7 @@ public sealed class RehearsedJob
 /// <param name="Site">The name of the hospital's node.</param>
 /// <param name="NominalPatients">The public number of patients in its policy.</param>
 public sealed record RehearsedHospital(string Site, HospitalRecords Records, int NominalPatients);
+
+/// <summary>The study of a rehearsal.</summary>
+/// <param name="Purpose">Without quotation marks.</param>
+public sealed record RehearsedStudy(string Name, string Purpose);

@@ -33,7 +33,7 @@ public sealed class FolderTests
     [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]
     [TestCase("FedActors.Actors", "FedActors.Actors",
         "Configuration Logs Storage Site . Membership Transport Operations")]
-    [TestCase("FedActors.Node", "fedactors-node", "Officer Roles Monitoring Management Hosting .")]
+    [TestCase("FedActors.Node", "fedactors-node", "Officer Roles Monitoring Management Consoles Hosting .")]
     public void Each_folder_uses_only_the_folders_before_it(string project, string assembly, string order)
     {
         var source = Path.Combine(Checkout.Root, "src", project);

@@ -17,7 +17,7 @@ public sealed class ProjectTests
         ["Data"] = ["Analyses"],
         ["CommandLine"] = ["Core"],
         ["Imaging"] = ["Core"],
-        ["Node"] = ["Actors", "Data", "PetabridgeCmd"],
+        ["Node"] = ["Actors", "Data", "PetabridgeCmd", "Reports"],
         ["PetabridgeCmd"] = ["Actors", "PetabridgeStub"],
         ["Reports"] = ["Analyses"],
         ["Simulation"] = ["Actors", "Data", "Reports"],
@@ -38,7 +38,8 @@ public sealed class ProjectTests
         }
     }
 
-    [TestCase("fedactors-node", "FedActors.Core", "FedActors.Actors", "FedActors.Analyses", "FedActors.Data")]
+    [TestCase("fedactors-node",
+        "FedActors.Core", "FedActors.Actors", "FedActors.Analyses", "FedActors.Data", "FedActors.Reports")]
     [TestCase("FedActors.Actors", "FedActors.Core")]
     [TestCase("FedActors.Analyses", "FedActors.Core")]
     public void The_compiled_node_uses_neither_the_simulation_nor_the_command_line(string part, params string[] allowed)

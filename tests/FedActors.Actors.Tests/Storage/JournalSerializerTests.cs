@@ -161,7 +161,7 @@ public sealed class JournalSerializerTests : ActorTest
                 Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
                 GivenStart = One,
             },
-        ], [new(At, A, "why")], [Head], "job") { Studies = [Study] }, "scheduler-snapshot/1"),
+        ], [new(At, A, "why")], [Head], "job") { Studies = [new(At, Study)] }, "scheduler-snapshot/1"),
         (new MaskingEvent.SessionsClosed("job"), "sessions-closed/1"),
         (new MaskingEvent.Snapshot([Head], [new(One, 3, Two, One, IsComputed: true)], [One], [new(One, 2, 1)],
             Masked: [], Signed: [], Released: []), "hospital-snapshot/1"),

@@ -45,6 +45,8 @@ public abstract record OperatorRequest
 
     public sealed record ListRounds(string? Job = null) : OperatorRequest;
 
+    public sealed record ShowGrid(int? Round = null, string? Job = null) : OperatorRequest;
+
     public sealed record WatchRounds(string? Job = null) : OperatorRequest;
 
     public sealed record ShowRound(int Round, string? Job = null) : OperatorRequest;

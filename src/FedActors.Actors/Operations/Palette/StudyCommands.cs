@@ -141,6 +141,7 @@ internal static class StudyCommands
             ["name"] = request.Name,
             ["hospitals"] = List(usual.Hospitals),
             ["dictionary"] = dictionary,
+            ["columns"] = JsonSerializer.SerializeToNode(usual.Columns, JsonSerializerOptions.Web),
             ["differences"] = List(notes),
         };
         var lines = dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(notes);
@@ -174,6 +175,7 @@ internal static class StudyCommands
             ["people"] = List(plan.People),
             ["dataset"] = plan.Dataset,
             ["ends"] = $"{plan.Ends:yyyy-MM-dd}",
+            ["proposedAt"] = view.ProposedAt,
             ["hospitals"] = new JsonArray([.. answers]),
         };
     }

@@ -6,12 +6,12 @@ using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Reports;
 
-namespace FedActors.Cli;
+namespace FedActors.Officer;
 
 /// <summary>A checked release record as a summary, as JSON and as CSV.</summary>
 /// <param name="study">Null for all studies.</param>
 /// <param name="job">With or without its study's name; null for all jobs.</param>
-internal sealed class ReleaseListing(string? study, string? job)
+public sealed class ReleaseListing(string? study, string? job)
 {
     private const int MostNamed = 12;
     private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,sum,noise,"
@@ -29,6 +29,14 @@ internal sealed class ReleaseListing(string? study, string? job)
 
     /// <summary>The summary alone needs no memory for each entry.</summary>
     public bool KeepsEntries { get; init; }
+
+    /// <summary>The sums of each job, oldest first.</summary>
+    public IEnumerable<JobTotal> Jobs => _jobs.Values;
+
+    /// <summary>One sentence for each deleted snapshot.</summary>
+    public IEnumerable<string> Deletions => _deletions.Select(DescribeDeletion);
+
+    public ReleaseHead Head => _head;
 
     /// <exception cref="FaultException">FA-8201: the record was changed, or it lacks the known link.</exception>
     public void Read(ReleaseFile file)
@@ -89,10 +97,15 @@ internal sealed class ReleaseListing(string? study, string? job)
 
     public void Print(TextWriter output)
     {
-        foreach (var line in _jobs.Values.SelectMany(total => total.Describe()))
+        foreach (var total in Jobs)
+        {
+            output.WriteLine(PeerText.Safe($"Study {total.Study}, job {total.Job}"));
+            foreach (var (name, text) in total.ListFacts())
+                output.WriteLine(PeerText.Safe($"  {name,-10}  {text}"));
+            output.WriteLine();
+        }
+        foreach (var line in Deletions)
             output.WriteLine(PeerText.Safe(line));
-        foreach (var line in _deletions)
-            output.WriteLine(PeerText.Safe(DescribeDeletion(line)));
         if (_begun is not { } begun)
         {
             output.WriteLine("The release record has no entry.");
@@ -165,7 +178,7 @@ internal sealed class ReleaseListing(string? study, string? job)
     }
 
     /// <summary>All entries of one job.</summary>
-    private sealed class JobTotal(ReleaseLine first)
+    public sealed class JobTotal(ReleaseLine first)
     {
         private readonly SortedSet<string> _people = new(StringComparer.Ordinal);
         private readonly SortedSet<string> _snapshots = new(StringComparer.Ordinal);
@@ -177,7 +190,13 @@ internal sealed class ReleaseListing(string? study, string? job)
         private DateTimeOffset _last;
         private long _bytes;
 
-        public void Add(ReleaseLine line)
+        public string Study => first.Entry.Study;
+
+        public string? Job => first.Entry.Job;
+
+        public int Vectors => _steps.Values.Sum();
+
+        internal void Add(ReleaseLine line)
         {
             var entry = line.Entry;
             _last = line.Time;
@@ -195,20 +214,18 @@ internal sealed class ReleaseListing(string? study, string? job)
             _bytes += entry.Bytes ?? 0;
         }
 
-        public IEnumerable<string> Describe()
+        public IEnumerable<KeyValuePair<string, string>> ListFacts()
         {
             var steps = string.Join(", ", _steps.Select(step => $"{step.Key} {step.Value:#,0}"));
-            yield return $"Study {first.Entry.Study}, job {first.Entry.Job}";
-            yield return $"  asked by    {NameSome(_people)}";
-            yield return $"  when        {WriteTime(first.Time)} to {WriteTime(_last)}";
-            yield return $"  released    {_steps.Values.Sum():#,0} vectors ({steps}), {_bytes:#,0} bytes";
-            yield return $"  protection  {string.Join("; ", _sums)}";
-            yield return $"  columns     {NameSome(_columns)}";
-            yield return $"  snapshot    {NameSome(_snapshots)}";
-            yield return $"  partners    {NameSome(_partners)}";
+            yield return new("asked by", NameSome(_people));
+            yield return new("when", $"{WriteTime(first.Time)} to {WriteTime(_last)}");
+            yield return new("released", $"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes");
+            yield return new("protection", string.Join("; ", _sums));
+            yield return new("columns", NameSome(_columns));
+            yield return new("snapshot", NameSome(_snapshots));
+            yield return new("partners", NameSome(_partners));
             foreach (var signature in _signatures)
-                yield return $"  signed      {signature}";
-            yield return "";
+                yield return new("signed", signature);
         }
 
         private static string DescribeProtection(ReleaseEntry entry)

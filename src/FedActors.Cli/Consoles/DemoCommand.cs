@@ -1,0 +1,86 @@
+using System.CommandLine;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Simulation;
+using FedActors.Simulation.Rehearsals;
+using static FedActors.Cli.CommandOptions;
+
+namespace FedActors.Cli.Consoles;
+
+/// <summary><c>fedactors demo</c>: a rehearsal of the biopsies that leaves one approval to the visitor.</summary>
+internal static class DemoCommand
+{
+    private const string Visited = "amsterdam";
+    private const string JobFile = "demo.conf";
+
+    public static Command Create(Terminal terminal, Option<bool> json)
+    {
+        var output = WithDefault("--out", "DIR", "The folder for the nodes. An earlier demo there is replaced.",
+            Path.Combine("out", "demo"));
+        var command = new CommandWithExample("demo",
+            "Starts a federation of five hospitals on this machine, until Ctrl+C. You approve a study in your browser, "
+                + "watch the training, and see what has left your hospital.",
+            "fedactors demo") { output };
+        command.SetAction(async (parsed, cancel) =>
+        {
+            try
+            {
+                await RunAsync(parsed.GetValue(output)!, terminal, parsed.GetValue(json), cancel);
+            }
+            // Ctrl+C reaches the nodes too. Their end is then no failure.
+            catch (Exception e) when (cancel.IsCancellationRequested && e is OperationCanceledException or FaultException)
+            {
+            }
+            terminal.ProgressText.WriteLine("The demo has ended. All nodes are stopped.");
+        });
+        return command;
+    }
+
+    private static async Task RunAsync(string path, Terminal terminal, bool isJson, CancellationToken cancel)
+    {
+        using var folder = RehearsalFolder.Open(path);
+        var options = new SimulationOptions(Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
+        var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
+        await using var rehearsal = new Rehearsal(job, path, port: 0, terminal);
+        var study = new RehearsedStudy("biopsies", "Can five hospitals together learn to recognise malignant breast tumours?");
+        await rehearsal.LeaveApprovalAsync(study, Visited, cancel);
+        var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
+        await using var console = await OpenConsole.StartAsync(line, port: 0, terminal);
+        var node = NodeFile.Read(rehearsal.LocateNodeFile(Visited));
+        var serving = OpenConsole.ServeAsync(() =>
+        {
+            var hospital = ConsoleCommand.InviteOfficer(node, "visitor", terminal.Clock);
+            var federation = console.IssueLink();
+            terminal.Answer(isJson, new { Hospital = hospital, Federation = federation }, Explain(hospital, federation));
+        }, cancel);
+        await rehearsal.SuperviseAsync(serving);
+    }
+
+    private static string Explain(Uri hospital, Uri federation) => $"""
+
+        Five hospitals and a hub run on this machine. A researcher wants to train a model on their biopsies.
+        Four hospitals have approved her study. You are the data officer of the fifth, {Visited}.
+
+        1. Open the researcher's console. It shows that her job waits for you:
+           {federation}
+        2. Open your hospital's console in another tab. Read the study, and approve it:
+           {hospital}
+        3. In the researcher's console, click the job. Watch the training, and read the report.
+        4. In your console, see the result for your own patients, and "What left".
+
+        Each link works once. Enter prints new ones. Ctrl+C ends the demo.
+        """;
+
+    // Returns the path of the job file.
+    private static string Unpack(string folder)
+    {
+        Directory.CreateDirectory(folder);
+        foreach (var name in (string[])[JobFile, "biopsies.csv"])
+        {
+            using var source = typeof(DemoCommand).Assembly.GetManifestResourceStream(name)!;
+            using var target = File.Create(Path.Combine(folder, name));
+            source.CopyTo(target);
+        }
+        return Path.Combine(folder, JobFile);
+    }
+}

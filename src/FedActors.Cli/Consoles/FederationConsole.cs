@@ -1,0 +1,169 @@
+using System.IO.Compression;
+using System.Text;
+using System.Text.Json;
+using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
+using FedActors.Consoles;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Reports.Consoles;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using static FedActors.Cli.Consoles.HubAnswers;
+
+namespace FedActors.Cli.Consoles;
+
+/// <summary>
+/// The federation's pages, on a person's own machine. Each page and each form runs the hub's commands with her key.
+/// The hub checks her role. The pages only leave out what it would refuse.
+/// </summary>
+internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConsole
+{
+    public string Site => hub.Federation;
+
+    public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(hub)];
+
+    public void MapPages(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/", ShowOverviewAsync);
+        routes.MapGet("/datasets", async (Visit visit) =>
+            visit.Show<DatasetsPage>("Datasets", await hub.AskAsync<Catalogue>(new ListDatasets(), visit.Cancel)));
+        routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
+        routes.MapGet("/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
+        routes.MapGet("/studies/{study}", ShowStudyAsync);
+        routes.MapGet("/jobs", async (Visit visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
+        routes.MapGet("/jobs/{job}", ShowJobAsync);
+        routes.MapGet("/jobs/{job}/report", async (Visit visit, string job) =>
+            visit.ShowReport(await hub.AskAsync<JobResult>(new ExportJob(job), visit.Cancel, ResultJson.Indented)));
+        routes.MapGet("/jobs/{job}/download", DownloadAsync);
+        routes.MapPost("/jobs/{job}/pause", (Visit visit, string job) =>
+            ChangeAsync(visit, new PauseJob(job, visit.ReadReason()), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/resume", (Visit visit, string job) =>
+            ChangeAsync(visit, new ResumeJob(job), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/abort", (Visit visit, string job) =>
+            ChangeAsync(visit, new AbortJob(job, visit.ReadReason()), $"jobs/{job}"));
+        routes.MapGet("/members", ShowMembersAsync);
+        routes.MapPost("/members/{name}/suspend", (Visit visit, string name) =>
+            ChangeAsync(visit, new SuspendHospital(name, visit.ReadReason()), "members"));
+        routes.MapPost("/members/{name}/resume", (Visit visit, string name) =>
+            ChangeAsync(visit, new ResumeHospital(name), "members"));
+        routes.MapGet("/audit", ShowTrailAsync);
+    }
+
+    private static IEnumerable<MenuItem> ListMenu(HubLine hub)
+    {
+        yield return new("Overview", "");
+        if (hub.Allows<ListDatasets>())
+            yield return new("Datasets", "datasets");
+        yield return new("Studies", "studies");
+        yield return new("Jobs", "jobs");
+        yield return new("Members", "members");
+        if (hub.Allows<ListTrail>())
+            yield return new("Who did what", "audit");
+    }
+
+    private Task<Proposal[]> ListStudiesAsync(Visit visit) => hub.ListAsync<Proposal>(new ListStudies(), "studies", visit.Cancel);
+
+    private Task<Job[]> ListJobsAsync(Visit visit) => hub.ListAsync<Job>(new ListJobs(), "jobs", visit.Cancel);
+
+    private Task<Hospital[]> ListHospitalsAsync(Visit visit) =>
+        hub.ListAsync<Hospital>(new ListHospitals(), "hospitals", visit.Cancel);
+
+    private async Task<IResult> ShowOverviewAsync(Visit visit)
+    {
+        var studies = ListStudiesAsync(visit);
+        var jobs = ListJobsAsync(visit);
+        var hospitals = ListHospitalsAsync(visit);
+        var members = hub.AskAsync<Membership>(new ListMembers(), visit.Cancel);
+        await Task.WhenAll(studies, jobs, hospitals, members);
+        return visit.Show<OverviewPage>(
+            "Overview", new OverviewPage.Model(await studies, await jobs, await hospitals, await members));
+    }
+
+    // A hospital chooses the name of its dataset, so the name may hold any character.
+    private async Task<IResult> ShowDictionaryAsync(Visit visit, string name, bool download = false)
+    {
+        var dataset = await hub.AskAsync<DatasetDetails>(new ShowDataset(name), visit.Cancel);
+        return download
+            ? Results.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
+            : visit.Show<DictionaryPage>($"Dataset {name}", dataset);
+    }
+
+    private async Task<IResult> ShowStudyAsync(Visit visit, string study)
+    {
+        var shown = await hub.AskAsync<JsonElement>(new ShowStudy(study), visit.Cancel);
+        var model = new StudyPage.Model(shown.Deserialize<Proposal>(JsonSerializerOptions.Web)!,
+            shown.GetProperty("signed").Deserialize<SignedStudy>(StudyJson.Options)!.Plan,
+            shown.GetProperty("jobs").Deserialize<Job[]>(JsonSerializerOptions.Web)!);
+        return visit.Show<StudyPage>($"Study {study}", model);
+    }
+
+    private async Task<IResult> ShowJobAsync(Visit visit, string job, int? until)
+    {
+        var jobs = ListJobsAsync(visit);
+        var grid = await hub.AskAsync<RoundGrid>(new ShowGrid(until, job), visit.Cancel);
+        var model = new JobPage.Model((await jobs).First(one => one.Name == grid.Job), grid)
+        {
+            MayExport = hub.Allows<ExportJob>(),
+            MayPause = hub.Allows<PauseJob>(),
+            MayAbort = hub.Allows<AbortJob>(),
+        };
+        return visit.Show<JobPage>($"Job {grid.Job}", model);
+    }
+
+    // The archive holds exactly what 'job export --out' writes.
+    private async Task<IResult> DownloadAsync(Visit visit, string job)
+    {
+        var folder = Directory.CreateTempSubdirectory("fedactors-export-").FullName;
+        try
+        {
+            var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
+            var quiet = terminal with { Progress = silent };
+            await hub.UseAsync(
+                node => OperatorCommands.ExportAsync(node, job, folder, DataStory.None, quiet, visit.Cancel), visit.Cancel);
+            var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
+                bufferSize: 1 << 16, FileOptions.DeleteOnClose);
+            await ZipFile.CreateFromDirectoryAsync(folder, archive, visit.Cancel);
+            archive.Position = 0;
+            return Results.File(archive, "application/zip", $"{job}.zip");
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    private async Task<IResult> ShowMembersAsync(Visit visit)
+    {
+        var model = new MembersPage.Model(
+            await hub.AskAsync<Membership>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
+        if (hub.Allows<SuspendHospital>())
+        {
+            model = model with
+            {
+                IsOperator = true,
+                Applicants = await hub.ListAsync<Applicant>(new PullRequests(), "requests", visit.Cancel),
+                Nodes = await hub.ListAsync<Node>(new ShowCluster(), "nodes", visit.Cancel),
+            };
+        }
+        return visit.Show<MembersPage>("Members", model);
+    }
+
+    private async Task<IResult> ShowTrailAsync(Visit visit, string? since, string? person)
+    {
+        var request = new ListTrail(since is "" ? null : since, person is "" ? null : person);
+        var entries = await hub.ListAsync<TrailEntry>(request, "entries", visit.Cancel);
+        return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, entries));
+    }
+
+    private async Task<IResult> ChangeAsync(Visit visit, OperatorRequest change, string next)
+    {
+        await hub.AskAsync<JsonElement>(change, visit.Cancel);
+        return visit.GoTo(next);
+    }
+}

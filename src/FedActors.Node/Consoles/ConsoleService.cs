@@ -1,0 +1,60 @@
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Consoles;
+
+/// <summary>Serves a hospital's console while its node runs. The node also works if a door cannot open.</summary>
+internal sealed class ConsoleService(
+    NodePlan node, HospitalConsole console, TimeProvider clock, ILogger<ConsoleService> log)
+    : IHostedService, IAsyncDisposable
+{
+    private readonly List<ConsoleServer> _servers = [];
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        var plan = node.Hospital!.Console;
+        var links = LoginLinks.OfNode(node.Data, clock);
+        await TryAsync(async () =>
+        {
+            links.Announce(null);
+            if (plan.Port is { } port)
+                links.Announce((await OpenAsync(new LinkDoor(port, links, plan.Session))).Address);
+        });
+        if (plan.Intranet is not { } intranet)
+            return;
+        await TryAsync(async () =>
+        {
+            await OpenAsync(new IntranetDoor(intranet, plan.Session));
+            log.LogInformation("The console listens for data officers at https://{Address}/", intranet.Address);
+        });
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in _servers)
+            await server.DisposeAsync();
+        _servers.Clear();
+    }
+
+    private async Task<ConsoleServer> OpenAsync(ConsoleDoor door)
+    {
+        _servers.Add(await ConsoleServer.StartAsync(console, door, clock));
+        return _servers[^1];
+    }
+
+    private async Task TryAsync(Func<Task> open)
+    {
+        try
+        {
+            await open();
+        }
+        catch (Exception e) when (e is FaultException or IOException or UnauthorizedAccessException)
+        {
+            log.LogError("A console of this node is not available: {Reason}", e.Message);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+using System.Text;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Operations;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using FedActors.Core.Rounds;
+using FedActors.Data;
+using FedActors.Monitoring;
+using FedActors.Officer;
+using FedActors.Reports.Consoles;
+using FedActors.Roles;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace FedActors.Consoles;
+
+/// <summary>The data officer's pages. Each form calls the <see cref="DataOfficer"/>, as the command line does.</summary>
+internal sealed class HospitalConsole(
+    NodePlan started, MemberIdentity identity, HospitalRole hospital, NodeHealth health, TrainerKind trainers,
+    TimeProvider clock) : IConsole
+{
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
+
+    public string Site => identity.Name;
+
+    public IReadOnlyList<MenuItem> Menu { get; } =
+    [
+        new("Inbox", ""), new("Studies", "studies"), new("What left", "releases"), new("Datasets", "datasets"),
+        new("Privacy budget", "budget"), new("Health", "health"),
+    ];
+
+    public string? Alarm => clock.GetUtcNow() - hospital.HeardAt <= LongestSilence
+        ? null
+        : "The hub is unreachable, so no new study arrives. Your decisions still count at once.";
+
+    public void MapPages(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/", (Visit visit) => visit.Show<InboxPage>("Inbox", Glance(visit).ListStudies()));
+        routes.MapGet("/studies", (Visit visit) => visit.Show<StudiesPage>("Studies", Glance(visit).ListStudies()));
+        routes.MapGet("/releases", ShowReleases);
+        routes.MapGet("/releases/all.csv", SendReleases);
+        routes.MapGet("/datasets", ShowDatasetsAsync);
+        routes.MapGet("/budget", ShowBudget);
+        routes.MapGet("/health", ShowHealthAsync);
+        var study = routes.MapGroup("/studies/{study}");
+        study.MapGet("", ShowStudy);
+        study.MapGet("/approval", (Visit visit, string study) =>
+            visit.Show<ApprovalSheet>($"Study {study}", Open(visit).Review(study)));
+        study.MapGet("/jobs/{job}", ShowJob);
+        study.MapGet("/jobs/{job}/report", ShowReport);
+        study.MapPost("/approve", (Visit visit, string study) => Decide(visit, study, officer =>
+            officer.Approve(study, ReadUnplanned(visit), AcceptsDifference(visit))));
+        study.MapPost("/renew", (Visit visit, string study) =>
+            Decide(visit, study, officer => officer.Renew(study, AcceptsDifference(visit))));
+        // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
+        study.MapPost("/refuse", (Visit visit, string study) =>
+        {
+            Glance(visit).Refuse(study, visit.ReadReason());
+            return visit.GoTo($"studies/{study}");
+        });
+        study.MapPost("/jobs/{job}/approve", (Visit visit, string study, string job) =>
+            Decide(visit, study, officer => officer.DecideJob(study, job, isApproved: true, reason: "")));
+        study.MapPost("/jobs/{job}/refuse", (Visit visit, string study, string job) =>
+            Decide(visit, study, officer => officer.DecideJob(study, job, isApproved: false, visit.ReadReason())));
+    }
+
+    private DataOfficer Glance(Visit visit) => new(started, visit.Person, clock);
+
+    // Datasets and opt-outs can change while the node runs.
+    private DataOfficer Open(Visit visit) => new(ReadNode(), visit.Person, clock);
+
+    private NodePlan ReadNode()
+    {
+        var now = NodeFile.Read(started.File).Hospital ?? started.Hospital!;
+        return started with { Hospital = started.Hospital! with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
+    }
+
+    private IResult Decide(Visit visit, string study, Action<DataOfficer> decide)
+    {
+        decide(Open(visit));
+        return visit.GoTo($"studies/{study}");
+    }
+
+    private static bool AcceptsDifference(Visit visit) => visit.Read("accept-difference") == "on";
+
+    private static int? ReadUnplanned(Visit visit) => visit.Read("unplanned-jobs") switch
+    {
+        "" => null,
+        var text when int.TryParse(text, out var jobs) && jobs >= 0 => jobs,
+        _ => throw new FaultException(new Fault(
+            FaultNumber.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
+    };
+
+    private IResult ShowStudy(Visit visit, string study)
+    {
+        StudyReview review;
+        try
+        {
+            review = Open(visit).Glance(study);
+        }
+        catch (FaultException)
+        {
+            review = Glance(visit).Glance(study);
+        }
+        var results = new KeptResults(started.Data);
+        return visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(review, results.Holds));
+    }
+
+    private IResult ShowJob(Visit visit, string study, string job)
+    {
+        var review = Glance(visit).Glance(study);
+        var text = review.FindText(job);
+        var name = $"{study}.{job}";
+        var result = new KeptResults(started.Data).Find(name);
+        var test = new SnapshotStore(HospitalPatients.LocateSnapshots(started)).FindTest(name);
+        var asked = review.Reader.ReadJob(review.Study.Signed, text, name);
+        return visit.Show<JobPage>($"Job {job}", new JobPage.Model(review, asked, text, result, test));
+    }
+
+    private IResult ShowReport(Visit visit, string study, string job)
+    {
+        var known = hospital.Book.Read().FindJob($"{study}.{job}") ?? throw new FaultException(Visit.UnknownPage);
+        return visit.ShowReport(new KeptResults(started.Data).Find(known.Name) ?? throw new FaultException(Visit.UnknownPage));
+    }
+
+    private ReleaseListing ReadReleases(string? study, bool keepsEntries)
+    {
+        var listing = new ReleaseListing(study, job: null) { KeepsEntries = keepsEntries };
+        listing.Read(new ReleaseFile(started.Data, clock));
+        return listing;
+    }
+
+    private IResult ShowReleases(Visit visit, string? study) => visit.Show<ReleasesPage>(
+        "What left the hospital", new ReleasesPage.Model(study, ReadReleases(study, keepsEntries: false)));
+
+    private IResult SendReleases(string? study)
+    {
+        var text = new StringWriter();
+        ReadReleases(study, keepsEntries: true).WriteCsv(text);
+        return Results.File(Encoding.UTF8.GetBytes($"{text}"), "text/csv", "releases.csv");
+    }
+
+    private async Task<IResult> ShowDatasetsAsync(Visit visit, bool check = false)
+    {
+        var node = ReadNode();
+        var checks = hospital.Datasets;
+        if (check)
+        {
+            var loaded = HospitalPatients.Load(node, trainers.Open).Loaded;
+            await loaded.Data.DisposeAsync();
+            checks = loaded.Datasets;
+        }
+        var model = new DatasetsPage.Model(node, checks, check, Open(visit).ListStudies());
+        return visit.Show<DatasetsPage>("Datasets", model);
+    }
+
+    private IResult ShowBudget(Visit visit) =>
+        visit.Show<BudgetPage>("Privacy budget", new BudgetPage.Model(hospital.Privacy, Glance(visit).ListStudies()));
+
+    private async Task<IResult> ShowHealthAsync(Visit visit, bool doctor = false)
+    {
+        var findings = doctor ? await new Doctor(clock, trainers.Open).ExamineAsync(started.File) : null;
+        var model = new HealthPage.Model(await health.CheckAsync(visit.Cancel), identity, hospital.HeardAt, findings);
+        return visit.Show<HealthPage>("Health", model);
+    }
+}

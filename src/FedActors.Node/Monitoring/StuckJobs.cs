@@ -1,0 +1,42 @@
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Roles;
+
+namespace FedActors.Monitoring;
+
+/// <summary>A hub's jobs that wait, or whose round takes very long. A paused job needs nobody.</summary>
+internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) : INeeds
+{
+    private const string Job = "job";
+
+    public IReadOnlyList<string> Kinds => [Job];
+
+    public async Task<IReadOnlyList<Need>> ListAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var view = await hub.Operators.AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+            return [.. view.Jobs.Select(Describe).OfType<Need>()];
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.NodeNotLeading)
+        {
+            return [];
+        }
+    }
+
+    private Need? Describe(Scheduling.JobView job)
+    {
+        var submitted = job.Job.SubmittedAt;
+        var since = job.Progress is { Committed: > 0 } progress && progress.Since > submitted ? progress.Since : submitted;
+        var isDue = clock.GetUtcNow() - since >= node.Hub!.StuckAfter;
+        if (job.Stage != JobStage.Waiting && !(job.Stage == JobStage.Running && isDue))
+            return null;
+        var name = job.Job.Name;
+        return new Need(Job, name, since,
+            $"Job {name} has committed no round since {since:u}. 'fedactors rounds explain --job {name}' says why.")
+        {
+            IsDue = isDue,
+        };
+    }
+}

@@ -1,0 +1,77 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Monitoring;
+
+/// <summary>Posts one message for each <see cref="Need"/> to <c>node.webhook</c>. A file remembers what the receiver has
+/// accepted. So a restart repeats nothing, and loses nothing.</summary>
+internal sealed class Webhook(
+    NodePlan node, MemberIdentity identity, INeeds needs, TimeProvider clock, ILogger<Webhook> log) : BackgroundService
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    private readonly string _file = Path.Combine(node.Data, "webhook.told");
+    private string? _failure;
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        // A redirection could lead to an address without TLS.
+        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Patience };
+        while (true)
+        {
+            var failure = await TryTellAsync(http, stoppingToken);
+            if (failure is not null && failure != _failure)
+                log.LogWarning("{Fault}", new Fault(FaultNumber.WebhookFailed,
+                    $"The webhook did not accept a message: {failure}.", "node.webhook",
+                    "The node tries again each minute."));
+            _failure = failure;
+            await Task.Delay(failure is null ? Pause : PauseAfterFailure, clock, stoppingToken);
+        }
+    }
+
+    // Returns the reason of a failure. It never holds the address, which may be a secret.
+    private async Task<string?> TryTellAsync(HttpClient http, CancellationToken stop)
+    {
+        try
+        {
+            var due = (await needs.ListAsync(stop)).Where(need => need.IsDue).ToList();
+            var told = File.Exists(_file) ? (await File.ReadAllLinesAsync(_file, stop)).ToHashSet() : [];
+            foreach (var need in due.Where(need => !told.Contains(Identify(need))))
+            {
+                using var answer = await http.PostAsync(node.Webhook, Describe(need), stop);
+                if (!answer.IsSuccessStatusCode)
+                    return $"HTTP status {(int)answer.StatusCode}";
+                told.Add(Identify(need));
+                PrivateFile.WriteAllText(_file, string.Join('\n', due.Select(Identify).Where(told.Contains)));
+            }
+            return null;
+        }
+        // The node's health reports why it cannot tell what waits.
+        catch (FaultException)
+        {
+            return null;
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or UnauthorizedAccessException
+            || e is OperationCanceledException && !stop.IsCancellationRequested)
+        {
+            return e is HttpRequestException request ? $"{request.HttpRequestError}" : e.GetType().Name;
+        }
+    }
+
+    private static string Identify(Need need) => $"{need.Kind} {need.Name} {need.Since:O}";
+
+    // Slack, Mattermost and Rocket.Chat show the key text.
+    private StringContent Describe(Need need)
+    {
+        var message = new { Text = $"FedActors at {identity.Name}: {need.Text}", Site = identity.Name, need.Kind, need.Name, need.Since };
+        return new StringContent(JsonSerializer.Serialize(message, JsonSerializerOptions.Web), null, "application/json");
+    }
+}
