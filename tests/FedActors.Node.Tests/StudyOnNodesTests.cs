@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using FedActors.Actors.Site;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
@@ -7,15 +6,8 @@ using Microsoft.Data.Sqlite;
 namespace FedActors.Hosting.Tests;
 
 /// <summary>The way of a study on running nodes, with the commands that people type.</summary>
-[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class StudyOnNodesTests : IAsyncDisposable
+public sealed class StudyOnNodesTests : StudyFixture
 {
-    private readonly SmallFederation _federation = new();
-
-    private Office Office => _federation.Office;
-
-    public ValueTask DisposeAsync() => _federation.DisposeAsync();
-
     [Test]
     public async Task A_job_waits_for_all_officers_and_only_the_people_of_its_study_get_the_result()
     {
@@ -49,7 +41,7 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
         await StartAsync();
         Propose("table", "analysis = describe");
         ApproveEverywhere();
-        _federation.WriteJob("older", "analysis = describe, where = \"x >= 5\"");
+        Federation.WriteJob("older", "analysis = describe, where = \"x >= 5\"");
 
         Research($"job submit {In("older.conf")} --study trial");
         Assert.That(
@@ -86,22 +78,22 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
     public async Task Audit_7_a_new_ledger_gives_no_new_budget_until_the_officer_records_a_new_population()
     {
         foreach (var hospital in SmallFederation.Hospitals)
-            _federation.WritePolicy(hospital);
+            Federation.WritePolicy(hospital);
         await StartAsync(SmallFederation.PrivacySection);
-        await _federation.StopAsync("paris");
-        _federation.WritePolicy("paris", "scope = renamed", hasLedger: false);
-        File.Delete(_federation.LedgerFile("paris"));
+        await Federation.StopAsync("paris");
+        Federation.WritePolicy("paris", "scope = renamed", hasLedger: false);
+        File.Delete(Federation.LedgerFile("paris"));
         PrivacyLedgerFile.Create(
-            _federation.LedgerFile("paris"), "renamed", new CompositionRule(null, 0), true,
+            Federation.LedgerFile("paris"), "renamed", new CompositionRule(null, 0), true,
             DateTimeOffset.UtcNow).Dispose();
-        await _federation.StartHospital("paris", SmallFederation.PrivacySection);
+        await Federation.StartHospital("paris", SmallFederation.PrivacySection);
         Propose("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
         ApproveEverywhere();
 
         Research($"job submit {In("noisy.conf")} --study trial");
         Assert.That(
             () => $"{Research("job show noisy")["reason"]}", Does.Contain("new privacy ledger").After(60_000, 50));
-        Assert.That(_federation.LedgerOf("paris").Grants, Is.Empty);
+        Assert.That(Federation.LedgerOf("paris").Grants, Is.Empty);
 
         Assert.That(Run(null, $"privacy new-population --config {NodeOf("paris")} --reason Closed."), Is.EqualTo("0"));
         Assert.That(Run(Office.Researcher, "job watch noisy"), Is.EqualTo("0"));
@@ -112,86 +104,23 @@ public sealed class StudyOnNodesTests : IAsyncDisposable
     {
         const string Plain = "secure-sums-only = off";
         foreach (var hospital in SmallFederation.Hospitals)
-            _federation.WritePolicy(hospital, "secure-aggregation-required = off");
+            Federation.WritePolicy(hospital, "secure-aggregation-required = off");
         await StartAsync($"{SmallFederation.PrivacySection}, {Plain}");
         Propose("noisy",
             "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
         ApproveEverywhere();
         var run = $"job run {In("noisy.conf")} --study trial --out {In("noisy")}";
         Research(run);
-        var spent = _federation.LedgerOf("paris").Spent;
-        await _federation.StopAsync("hub");
+        var spent = Federation.LedgerOf("paris").Spent;
+        await Federation.StopAsync("hub");
         SqliteConnection.ClearAllPools();
         Directory.Delete(In("state"), recursive: true);
 
-        await _federation.StartHub("");
+        await Federation.StartHub("");
         Research($"study propose {In("study.conf")}");
         var (exit, _, error) = Fedactors.RunHere([.. run.Split(' '), "--identity", Office.Researcher]);
 
         Assert.That(exit, Is.Not.Zero, error);
-        Assert.That(_federation.LedgerOf("paris").Spent, Is.EqualTo(spent));
+        Assert.That(Federation.LedgerOf("paris").Spent, Is.EqualTo(spent));
     }
-
-    private async Task<Node> StartAsync(string section = "")
-    {
-        var hub = await _federation.StartHub("");
-        foreach (var hospital in SmallFederation.Hospitals)
-        {
-            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
-            await _federation.StartHospital(hospital, section);
-            await attached;
-        }
-        return hub;
-    }
-
-    private void Propose(string job, string keys)
-    {
-        _federation.WriteJob(job, keys);
-        File.WriteAllText(In("study.conf"), $$"""
-            study {
-              name = trial, purpose = "A test.", ends = 2999-12-31, people = [researcher-1]
-              hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [{{job}}.conf]
-              privacy { epsilon = 2, delta = 1e-5 }
-            }
-            """);
-        Research($"study propose {In("study.conf")}");
-        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
-    }
-
-    private void ApproveEverywhere()
-    {
-        foreach (var hospital in SmallFederation.Hospitals)
-            Decide(hospital, "approve trial");
-    }
-
-    private string ListAnswers() =>
-        string.Join(
-            ' ', Research("study show trial")["hospitals"]!.AsArray().Select(hospital => $"{hospital!["answer"]}"));
-
-    private int CountReleases(string hospital) =>
-        Ask($"releases list --config {NodeOf(hospital)}")["entries"]!.AsArray()
-            .Count(entry => $"{entry!["kind"]}" == "vector");
-
-    private JsonNode Research(string command) => Ask($"{command} --identity {Office.Researcher}");
-
-    private JsonNode Decide(string hospital, string command) => Ask($"study {command} --config {NodeOf(hospital)}");
-
-    private static JsonNode Ask(string command)
-    {
-        var (exit, output, error) = Fedactors.RunHere([.. command.Split(' '), "--json"]);
-        Assert.That(exit, Is.Zero, output + error);
-        return JsonNode.Parse(output)!;
-    }
-
-    // Returns the exit code, and the first fault's number if there is one.
-    private static string Run(string? identity, string command)
-    {
-        string[] person = identity is null ? [] : ["--identity", identity];
-        var (exit, _, error) = Fedactors.RunHere([.. command.Split(' '), .. person]);
-        return error.StartsWith("FA-", StringComparison.Ordinal) ? $"{exit} {error[..7]}" : $"{exit}";
-    }
-
-    private string NodeOf(string hospital) => Office.PathOf(hospital, "node.conf");
-
-    private string In(string name) => Office.PathOf("hub", name);
 }

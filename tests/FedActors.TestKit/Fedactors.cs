@@ -82,7 +82,9 @@ public static class Fedactors
             _process.Exited += (_, _) => _ended.TrySetResult(_process.ExitCode);
             _process.OutputDataReceived += (_, line) =>
             {
-                if (line.Data is not null)
+                if (line.Data is null)
+                    return;
+                lock (_output)
                     _output.AppendLine(line.Data);
             };
             _process.ErrorDataReceived += (_, line) =>
@@ -136,6 +138,16 @@ public static class Fedactors
         }
 
         public int Id => _process.Id;
+
+        /// <summary>Standard output until now.</summary>
+        public string Printed
+        {
+            get
+            {
+                lock (_output)
+                    return _output.ToString();
+            }
+        }
 
         /// <summary>Standard error until now.</summary>
         public string Heard

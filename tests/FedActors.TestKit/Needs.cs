@@ -15,6 +15,9 @@ public static class Needs
     /// <summary>The test mounts a file system or creates a network.</summary>
     public const string Root = "NeedsRoot";
 
+    /// <summary>The test drives Chromium. Both steps run it, and the first one skips it if there is no browser.</summary>
+    public const string Browser = "Browser";
+
     /// <summary>Debian's Python. Another Python may come first on the path, and lack NumPy and PyTorch.</summary>
     public const string Python = "/usr/bin/python3";
 
@@ -45,7 +48,20 @@ public static class Needs
             Assert.Fail("Run this test as root.");
     }
 
-    /// <summary>Skips the running test if the hardware is absent. No other reason may skip a test.</summary>
+    /// <summary>The path of Debian's Chromium. Without it, step 1 skips the running test, and step 2 fails it.</summary>
+    public static string FindBrowser()
+    {
+        const string Chromium = "/usr/bin/chromium";
+        const string Missing = $"There is no browser at {Chromium}. Install the package 'chromium'.";
+        RequireCategory(Browser);
+        if (File.Exists(Chromium))
+            return Chromium;
+        if (TestContext.Parameters.Get("step") != "2")
+            Assert.Ignore(Missing);
+        throw new AssertionException(Missing);
+    }
+
+    /// <summary>Skips the running test if the hardware is absent.</summary>
     public static void SkipWithoutHardware(bool isPresent, string hardware)
     {
         if (!isPresent)

@@ -43,7 +43,7 @@ public sealed class ConsoleServer : IAsyncDisposable
             kestrel.Limits.MaxRequestBodySize = LongestForm;
             door.Listen(kestrel);
         });
-        AddServices(builder.Services.AddSingleton(console).AddSingleton(clock));
+        AddServices(builder.Services.AddSingleton(console).AddSingleton(clock), clock);
         _app = builder.Build();
         _app.Use(GuardAsync).UseRouting().UseAuthentication().Use(RequireLoginAsync);
         MapAsset("/style.css", "text/css", Pages.ReadResource("report.css") + Pages.ReadResource("console.css"));
@@ -79,7 +79,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         await _app.DisposeAsync();
     }
 
-    private void AddServices(IServiceCollection services)
+    private void AddServices(IServiceCollection services, TimeProvider clock)
     {
         services.AddRouting().AddSingleton<IHostLifetime, NoSignals>();
         services.AddDataProtection().UseEphemeralDataProtectionProvider();
@@ -98,6 +98,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         var login = services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(session =>
         {
             session.Cookie.Name = "fedactors-session";
+            session.SessionStore = new Sessions(clock);
             session.ExpireTimeSpan = _door.Session;
             // A page that refreshes itself must not keep its session alive.
             session.SlidingExpiration = false;

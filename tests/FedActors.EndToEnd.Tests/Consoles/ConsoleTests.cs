@@ -1,0 +1,146 @@
+using FedActors.Core.Identity;
+using Microsoft.Playwright;
+
+namespace FedActors.EndToEnd.Tests.Consoles;
+
+/// <summary>Both consoles on running nodes.</summary>
+[NonParallelizable]
+public sealed class ConsoleTests : StudyFixture
+{
+    private const string Hostile = "<script>alert(1)</script><img src=//evil.example/x onerror=alert(2)>";
+
+    [Test]
+    [Category(Needs.Browser)]
+    public async Task An_officer_withdraws_during_a_job_and_the_researcher_sees_why()
+    {
+        await using var browser = await Chromium.StartAsync();
+        await StartAsync();
+        Propose("long", "training.rounds = 100000", Hostile);
+        ApproveEverywhere();
+        using var console = Serve(Office.Researcher, out var link);
+        var researcher = await browser.OpenAsync(link);
+        var officer = await browser.OpenAsync(InviteOfficer("paris"));
+        await officer.FollowAsync("Studies");
+        await officer.FollowAsync("trial");
+        await officer.SeeAsync(Hostile);
+        Research($"job submit {In("long.conf")} --study trial");
+        await researcher.FollowAsync("trial.long");
+        await researcher.Locator("figure svg").First.WaitForAsync();
+
+        await officer.ConfirmAsync("Withdraw", Hostile);
+
+        var released = CountReleases("paris");
+        await officer.SeeAsync("by Ada on");
+        await researcher.GetByText("failed", new() { Exact = true }).WaitForAsync();
+        // A trainer may have been writing its entry. The node then keeps that vector.
+        Assert.That(CountReleases("paris"), Is.InRange(released, released + 1));
+        await browser.InspectAsync(officer, "withdrawn");
+        await browser.InspectAsync(researcher, "withdrawn-job");
+        await researcher.FollowAsync("trial");
+        await researcher.Locator("tr", new() { HasText = "withdrawn" }).GetByText(Hostile).WaitForAsync();
+        await browser.InspectAsync(researcher, "withdrawn-study");
+    }
+
+    [Test]
+    [Category(Needs.Browser)]
+    public async Task A_cell_explains_a_missing_hospital_and_each_page_says_when_the_hub_is_unreachable()
+    {
+        await using var browser = await Chromium.StartAsync();
+        var olga = Office.Enrol(Role.Operator, "olga");
+        await StartAsync();
+        using var console = Serve(olga, out var link);
+        var page = await browser.OpenAsync(link);
+        var menu = await browser.InspectMenuAsync(page, "operator");
+        Propose("long", "training.rounds = 100000");
+        ApproveEverywhere();
+        Research($"job submit {In("long.conf")} --study trial");
+        await page.FollowAsync("Jobs");
+        await page.FollowAsync("trial.long");
+        await page.SeeAsync("rounds committed");
+
+        await Federation.StopAsync("paris");
+
+        await page.GetByLabel("Why paris is missing").Last.ClickAsync();
+        Assert.That(await page.InnerTextAsync("li:target"), Does.StartWith("paris, round"));
+        await browser.InspectAsync(page, "operator-job");
+        await page.ConfirmAsync("Abort", "Paris is away.");
+        await page.GetByText("aborted", new() { Exact = true }).WaitForAsync();
+
+        await Federation.StopAsync("hub");
+
+        await page.SeeAsync("This page is out of date.");
+        foreach (var item in menu)
+        {
+            await page.FollowAsync(item);
+            Assert.That(await page.InnerTextAsync("h1"), Is.EqualTo("The hub is unreachable"), item);
+        }
+        await browser.InspectAsync(page, "unreachable");
+    }
+
+    [Test]
+    public async Task Each_role_sees_and_changes_only_what_it_may()
+    {
+        var sam = Office.Enrol(Role.Researcher, "sam");
+        var olga = Office.Enrol(Role.Operator, "olga");
+        var audrey = Office.Enrol(Role.Auditor, "audrey");
+        await StartAsync();
+        Propose("small", "");
+        ApproveEverywhere();
+        Research($"job run {In("small.conf")} --study trial --out {In("small")}");
+
+        Assert.That(await VisitAsync(Office.Researcher), Is.EqualTo("job curve report download"));
+        Assert.That(await VisitAsync(sam), Is.Empty);
+        Assert.That(await VisitAsync(olga), Is.EqualTo("job audit suspend"));
+        Assert.That(await VisitAsync(audrey), Is.EqualTo("job audit"));
+    }
+
+    [Test]
+    public async Task An_unplanned_job_waits_in_the_inbox_until_the_officer_approves_it()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        Federation.WriteJob("extra");
+        Research($"job submit {In("extra.conf")} --study trial");
+
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            using var officer = new ConsoleClient(InviteOfficer(hospital));
+            await officer.LogInAsync();
+            Assert.That(() => officer.GetAsync("").Result.Html, Does.Contain("Approve this job").After(60_000, 50));
+            Assert.That(CountReleases(hospital), Is.Zero);
+            Assert.That((await officer.SubmitAsync("studies/trial/jobs/extra/approve")).Status, Is.EqualTo(200));
+            Assert.That((await officer.GetAsync("")).Html, Does.Contain("Nothing waits for you."));
+        }
+
+        Assert.That(Run(Office.Researcher, "job watch extra"), Is.EqualTo("0"));
+    }
+
+    // Names what this person gets.
+    private static async Task<string> VisitAsync(string identity)
+    {
+        using var console = Serve(identity, out var link);
+        using var client = new ConsoleClient(link);
+        await client.LogInAsync();
+        var job = await client.GetAsync("jobs/trial.small");
+        (string Name, bool IsGiven)[] parts =
+        [
+            ("job", job.Status == 200),
+            ("curve", job.Html.Contains("Training loss", StringComparison.Ordinal)),
+            ("report", (await client.GetAsync("jobs/trial.small/report")).Status == 200),
+            ("download", (await client.GetAsync("jobs/trial.small/download")).Status == 200),
+            ("audit", (await client.GetAsync("audit")).Status == 200),
+            ("suspend", (await client.SubmitAsync("members/paris/suspend", "A test.")).Status == 200),
+        ];
+        return string.Join(' ', parts.Where(part => part.IsGiven).Select(part => part.Name));
+    }
+
+    private static Fedactors.RunningProcess Serve(string identity, out Uri link)
+    {
+        var console = Fedactors.Start("console", "--identity", identity);
+        link = ConsoleClient.AwaitLinks(console, 1)[0];
+        return console;
+    }
+
+    private Uri InviteOfficer(string hospital) => new($"{Ask($"console --config {NodeOf(hospital)} --officer Ada")["link"]}");
+}

@@ -1,0 +1,97 @@
+using System.Diagnostics;
+using System.IO.Compression;
+using Microsoft.Playwright;
+
+namespace FedActors.EndToEnd.Tests.Consoles;
+
+[Category(Needs.Browser)]
+[NonParallelizable]
+public sealed class DemoTests
+{
+    [Test]
+    public async Task A_visitor_approves_watches_the_training_reads_the_report_and_sees_what_left()
+    {
+        await using var browser = await Chromium.StartAsync();
+        var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+        using var demo = Fedactors.Start("demo", "--out", Path.Combine(folder, "demo"));
+        try
+        {
+            var links = ConsoleClient.AwaitLinks(demo, 2);
+            var researcher = await browser.OpenAsync(links[0]);
+            var officer = await browser.OpenAsync(links[1]);
+            await ApproveAsync(browser, researcher, officer);
+            await ReadResultAsync(browser, researcher, folder);
+            await SeeOwnHospitalAsync(browser, officer);
+        }
+        finally
+        {
+            await Process.Start("kill", ["-TERM", $"{demo.Id}"]).WaitForExitAsync();
+            demo.Wait();
+            Directory.Delete(folder, recursive: true);
+        }
+        Assert.That(demo.Heard, Does.Contain("All nodes are stopped."));
+    }
+
+    private static async Task ApproveAsync(Chromium browser, IPage researcher, IPage officer)
+    {
+        await researcher.SeeAsync("The data officer of amsterdam");
+        await browser.InspectAsync(researcher, "demo-waiting");
+        await researcher.FollowAsync("Job biopsies.breast-tumour");
+        await researcher.SeeAsync("No round has ended yet");
+        await browser.InspectAsync(researcher, "demo-job-waiting");
+        await browser.InspectAsync(officer, "demo-inbox");
+        await officer.FollowAsync("What left");
+        await officer.SeeAsync("Nothing has left.");
+        await officer.FollowAsync("Inbox");
+        await officer.FollowAsync("Read and approve");
+        await browser.InspectAsync(officer, "demo-approval");
+
+        await officer.EmulateMediaAsync(new() { Media = Media.Print });
+        Assert.That(await officer.InnerTextAsync("body"), Does.Contain("signature of").And.Not.Contain("Your decision"));
+        await officer.PdfAsync(new() { Path = Chromium.Locate("demo-approval.pdf"), Format = "A4" });
+        await officer.EmulateMediaAsync(new() { Media = Media.Screen });
+        await officer.SubmitAsync("Approve");
+        await officer.SeeAsync("by visitor on");
+    }
+
+    // The page follows the job by itself.
+    private static async Task ReadResultAsync(Chromium browser, IPage researcher, string folder)
+    {
+        await researcher.SeeAsync("Read the report");
+        Assert.That(await researcher.Locator("figure svg").CountAsync(), Is.EqualTo(2));
+        await browser.InspectAsync(researcher, "demo-job");
+
+        var download = await researcher.RunAndWaitForDownloadAsync(() => researcher.GetByText("Download").ClickAsync());
+        var result = Path.Combine(folder, "result");
+        await ZipFile.ExtractToDirectoryAsync(await download.PathAsync(), result);
+
+        await researcher.FollowAsync("Read the report");
+        await researcher.SeeAsync("AUROC");
+        await browser.InspectAsync(researcher, "demo-report");
+        await researcher.GoBackAsync();
+        await researcher.FollowAsync("biopsies");
+        await browser.InspectAsync(researcher, "demo-study");
+        await researcher.FollowAsync("Datasets");
+        await researcher.FollowAsync("patients");
+        await browser.InspectAsync(researcher, "demo-dictionary");
+        await browser.InspectMenuAsync(researcher, "researcher");
+
+        await researcher.FollowAsync("Members");
+        var fingerprint = await researcher.InnerTextAsync("main code");
+        var (exit, verified, error) = Fedactors.RunHere("result", "verify", result, "--fingerprint", fingerprint);
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(verified, Does.Contain("amsterdam"));
+    }
+
+    private static async Task SeeOwnHospitalAsync(Chromium browser, IPage officer)
+    {
+        await officer.SeeAsync("See the result");
+        await browser.InspectAsync(officer, "demo-own-study");
+        await officer.FollowAsync("See the result");
+        await officer.SeeAsync("AUROC here");
+        await browser.InspectAsync(officer, "demo-own-patients");
+        await officer.FollowAsync("What left for this study");
+        await officer.SeeAsync("Study biopsies, job breast-tumour");
+        await browser.InspectMenuAsync(officer, "officer");
+    }
+}

@@ -1,0 +1,62 @@
+using System.Net;
+using System.Text.RegularExpressions;
+
+namespace FedActors.TestKit;
+
+/// <summary>Visits a console without a browser. It keeps cookies, and sends whatever a test tells it to.</summary>
+public sealed partial class ConsoleClient : IDisposable
+{
+    private readonly Uri _link;
+    private readonly HttpClient _http;
+
+    /// <param name="link">A login link. Nothing is sent before <see cref="LogInAsync"/>.</param>
+    public ConsoleClient(Uri link)
+    {
+        _link = link;
+        _http = new HttpClient(new SocketsHttpHandler { CookieContainer = Cookies }) { BaseAddress = new Uri(link, "..") };
+    }
+
+    public CookieContainer Cookies { get; } = new();
+
+    /// <summary>The login links that a program prints, once there are so many.</summary>
+    public static Uri[] AwaitLinks(Fedactors.RunningProcess program, int count)
+    {
+        Assert.That(() => program.Ended.IsCompleted || Link().Count(program.Printed) >= count, Is.True.After(180_000, 50));
+        Assert.That(program.Ended.IsCompleted, Is.False, program.Heard);
+        return [.. Link().Matches(program.Printed).Select(match => new Uri(match.Value))];
+    }
+
+    public Task<Answer> LogInAsync() => GetAsync($"{_link}");
+
+    public Task<Answer> GetAsync(string path, string? host = null) =>
+        SendAsync(new HttpRequestMessage(HttpMethod.Get, path) { Headers = { Host = host } });
+
+    /// <summary>Sends a form with this session's token.</summary>
+    public async Task<Answer> SubmitAsync(string path, string reason = "") =>
+        await PostAsync(path, await ReadTokenAsync(), reason);
+
+    public Task<Answer> PostAsync(string path, string token, string reason = "") =>
+        SendAsync(new HttpRequestMessage(HttpMethod.Post, path)
+        {
+            Content = new FormUrlEncodedContent([new("token", token), new("reason", reason)]),
+        });
+
+    public async Task<string> ReadTokenAsync() => Token().Match((await GetAsync("")).Html).Groups[1].Value;
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<Answer> SendAsync(HttpRequestMessage request)
+    {
+        using var sent = request;
+        using var answer = await _http.SendAsync(sent);
+        return new Answer((int)answer.StatusCode, await answer.Content.ReadAsStringAsync(), $"{answer.Headers}");
+    }
+
+    [GeneratedRegex(@"http://127\.0\.0\.1:\d+/\w+/login/\w{32}")]
+    private static partial Regex Link();
+
+    [GeneratedRegex("name=\"token\" value=\"([^\"]+)\"")]
+    private static partial Regex Token();
+
+    public sealed record Answer(int Status, string Html, string Headers);
+}

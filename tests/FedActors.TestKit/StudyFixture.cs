@@ -1,0 +1,79 @@
+using System.Text.Json.Nodes;
+using FedActors.Hosting;
+
+namespace FedActors.TestKit;
+
+/// <summary>For tests of the study <c>trial</c> on running nodes. It has the commands that people type.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public abstract class StudyFixture
+{
+    protected SmallFederation Federation { get; } = new();
+
+    protected Office Office => Federation.Office;
+
+    [TearDown]
+    public async Task StopNodesAsync() => await Federation.DisposeAsync();
+
+    protected async Task<Node> StartAsync(string section = "", string hubSection = "", string node = "")
+    {
+        var hub = await Federation.StartHub(hubSection, node);
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
+            await Federation.StartAsync(Federation.WriteHospital(hospital, node, section));
+            await attached;
+        }
+        return hub;
+    }
+
+    protected void Propose(string job, string keys, string purpose = "A test.")
+    {
+        Federation.WriteJob(job, keys);
+        File.WriteAllText(In("study.conf"), $$"""
+            study {
+              name = trial, purpose = "{{purpose}}", ends = 2999-12-31, people = [researcher-1]
+              hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [{{job}}.conf]
+              privacy { epsilon = 2, delta = 1e-5 }
+            }
+            """);
+        Research($"study propose {In("study.conf")}");
+        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+    }
+
+    protected void ApproveEverywhere()
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+            Decide(hospital, "approve trial");
+    }
+
+    protected string ListAnswers() =>
+        string.Join(
+            ' ', Research("study show trial")["hospitals"]!.AsArray().Select(hospital => $"{hospital!["answer"]}"));
+
+    protected int CountReleases(string hospital) =>
+        Ask($"releases list --config {NodeOf(hospital)}")["entries"]!.AsArray()
+            .Count(entry => $"{entry!["kind"]}" == "vector");
+
+    protected JsonNode Research(string command) => Ask($"{command} --identity {Office.Researcher}");
+
+    protected JsonNode Decide(string hospital, string command) => Ask($"study {command} --config {NodeOf(hospital)}");
+
+    protected static JsonNode Ask(string command)
+    {
+        var (exit, output, error) = Fedactors.RunHere([.. command.Split(' '), "--json"]);
+        Assert.That(exit, Is.Zero, output + error);
+        return JsonNode.Parse(output)!;
+    }
+
+    // Returns the exit code, and the first fault's number if there is one.
+    protected static string Run(string? identity, string command)
+    {
+        string[] person = identity is null ? [] : ["--identity", identity];
+        var (exit, _, error) = Fedactors.RunHere([.. command.Split(' '), .. person]);
+        return error.StartsWith("FA-", StringComparison.Ordinal) ? $"{exit} {error[..7]}" : $"{exit}";
+    }
+
+    protected string NodeOf(string hospital) => Office.PathOf(hospital, "node.conf");
+
+    protected string In(string name) => Office.PathOf("hub", name);
+}
