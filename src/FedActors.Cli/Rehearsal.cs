@@ -36,6 +36,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     private readonly HashSet<string> _shownRounds = [];
     private readonly Lock _starting = new();
     private bool _restartsNodes;
+    private bool _showsWarnings = true;
 
     /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
     /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
@@ -79,6 +80,8 @@ internal sealed class Rehearsal : IAsyncDisposable
     /// <exception cref="FaultException">FA-8001: a node failed.</exception>
     public async Task LeaveApprovalAsync(RehearsedStudy study, string site, CancellationToken cancel)
     {
+        // The visitor finds the nodes' warnings in her console and in the report.
+        _showsWarnings = false;
         await SuperviseAsync(SubmitAsync());
         // The consoles tell the visitor what waits.
         _federation.Logged -= OnLogged;
@@ -194,7 +197,8 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task ProposeAsync(RehearsedStudy study, HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    private async Task ProposeAsync(
+        RehearsedStudy study, HubEndpoint hub, Researcher researcher, CancellationToken cancel)
     {
         var file = _federation.PathOf(Hub, "study.conf");
         await File.WriteAllTextAsync(JobFile, _job.Text, cancel);
@@ -330,7 +334,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         if (level == "error" && node.Name != Hub)
             _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
         // The rehearsal plays the officers itself.
-        else if (message.Contains("waits for the data officer", StringComparison.Ordinal))
+        else if (!_showsWarnings || message.Contains("waits for the data officer", StringComparison.Ordinal))
             return;
         else if (level == "warning" && _shownWarnings.TryAdd(message, true))
             Say($"  [{node.Name}] {message}");

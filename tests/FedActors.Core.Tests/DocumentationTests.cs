@@ -10,7 +10,7 @@ public sealed partial class DocumentationTests
         var root = Root();
         var pages = new[] { "docs", "samples", "src", "tests" }
             .SelectMany(folder => Directory.GetFiles(Path.Combine(root, folder), "*.md", SearchOption.AllDirectories))
-            .Where(page => !page.Contains($"{Path.DirectorySeparatorChar}bin{Path.DirectorySeparatorChar}"))
+            .Where(page => !page.Split(Path.DirectorySeparatorChar).Any(part => part is "bin" or "node_modules"))
             .Append(Path.Combine(root, "README.md"));
         var broken = pages.SelectMany(page => Link().Matches(File.ReadAllText(page))
             .Select(match => match.Groups[1].Value)

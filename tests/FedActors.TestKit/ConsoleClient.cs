@@ -13,7 +13,8 @@ public sealed partial class ConsoleClient : IDisposable
     public ConsoleClient(Uri link)
     {
         _link = link;
-        _http = new HttpClient(new SocketsHttpHandler { CookieContainer = Cookies }) { BaseAddress = new Uri(link, "..") };
+        _http = new HttpClient(
+            new SocketsHttpHandler { CookieContainer = Cookies }) { BaseAddress = new Uri(link, "..") };
     }
 
     public CookieContainer Cookies { get; } = new();
@@ -21,7 +22,8 @@ public sealed partial class ConsoleClient : IDisposable
     /// <summary>The login links that a program prints, once there are so many.</summary>
     public static Uri[] AwaitLinks(Fedactors.RunningProcess program, int count)
     {
-        Assert.That(() => program.Ended.IsCompleted || Link().Count(program.Printed) >= count, Is.True.After(180_000, 50));
+        Assert.That(() => program.Ended.IsCompleted
+            || Link().Count(program.Printed) >= count, Is.True.After(180_000, 50));
         Assert.That(program.Ended.IsCompleted, Is.False, program.Heard);
         return [.. Link().Matches(program.Printed).Select(match => new Uri(match.Value))];
     }
@@ -35,10 +37,14 @@ public sealed partial class ConsoleClient : IDisposable
     public async Task<Answer> SubmitAsync(string path, string reason = "") =>
         await PostAsync(path, await ReadTokenAsync(), reason);
 
-    public Task<Answer> PostAsync(string path, string token, string reason = "") =>
+    /// <summary>Sends the approval that a page offers, with that page's hidden fields.</summary>
+    public Task<Answer> ApproveAsync(Answer page, string path) =>
+        PostAsync(path, Token().Match(page.Html).Groups[1].Value, seen: Seen().Match(page.Html).Groups[1].Value);
+
+    public Task<Answer> PostAsync(string path, string token, string reason = "", string seen = "") =>
         SendAsync(new HttpRequestMessage(HttpMethod.Post, path)
         {
-            Content = new FormUrlEncodedContent([new("token", token), new("reason", reason)]),
+            Content = new FormUrlEncodedContent([new("token", token), new("reason", reason), new("seen", seen)]),
         });
 
     public async Task<string> ReadTokenAsync() => Token().Match((await GetAsync("")).Html).Groups[1].Value;
@@ -57,6 +63,9 @@ public sealed partial class ConsoleClient : IDisposable
 
     [GeneratedRegex("name=\"token\" value=\"([^\"]+)\"")]
     private static partial Regex Token();
+
+    [GeneratedRegex("name=\"seen\" value=\"([^\"]+)\"")]
+    private static partial Regex Seen();
 
     public sealed record Answer(int Status, string Html, string Headers);
 }

@@ -15,7 +15,9 @@ public static class Needs
     /// <summary>The test mounts a file system or creates a network.</summary>
     public const string Root = "NeedsRoot";
 
-    /// <summary>The test drives Chromium. Both steps run it, and the first one skips it if there is no browser.</summary>
+    /// <summary>
+    /// The test drives Chromium. Both steps run it, and the first one skips it if there is no browser.
+    /// </summary>
     public const string Browser = "Browser";
 
     /// <summary>Debian's Python. Another Python may come first on the path, and lack NumPy and PyTorch.</summary>
@@ -48,7 +50,9 @@ public static class Needs
             Assert.Fail("Run this test as root.");
     }
 
-    /// <summary>The path of Debian's Chromium. Without it, step 1 skips the running test, and step 2 fails it.</summary>
+    /// <summary>
+    /// The path of Debian's Chromium. Without it, step 1 skips the running test, and step 2 fails it.
+    /// </summary>
     public static string FindBrowser()
     {
         const string Chromium = "/usr/bin/chromium";

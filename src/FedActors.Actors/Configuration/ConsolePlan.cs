@@ -40,7 +40,9 @@ public sealed record IntranetPlan(
     // Null if the section has no address.
     internal static IntranetPlan? Read(HoconReader reader)
     {
-        var address = reader.Text("address", "") is { Length: > 0 } text ? HostPort.Read(reader, "address", text) : null;
+        var address = reader.Text("address", "") is { Length: > 0 } text
+            ? HostPort.Read(reader, "address", text)
+            : null;
         var authority = SafeAddress.Read(reader, "authority", reader.Text("authority", ""));
         var plan = new IntranetPlan(address!, reader.Text("listen", ""), reader.FilePath("certificate", ""),
             reader.FilePath("key", ""), authority!, reader.Text("client-id", ""),

@@ -5,7 +5,9 @@ namespace FedActors.Actors.Configuration;
 /// <summary>Reads the address of another service. It needs TLS unless it is on this machine.</summary>
 internal static class SafeAddress
 {
-    /// <summary>Null if the text is empty or refused. A fault never repeats the text, which may hold a secret.</summary>
+    /// <summary>
+    /// Null if the text is empty or refused. A fault never repeats the text, which may hold a secret.
+    /// </summary>
     public static Uri? Read(HoconReader reader, string key, string text)
     {
         if (text.Length == 0)

@@ -15,11 +15,12 @@ internal static class ConsoleCommand
         var config = Optional<string?>("--config", "NODE.conf",
             "At a hospital: the node file. The command prints a link to the running node's console, and ends.");
         var officer = WithDefault(
-            "--officer", "NAME", "With --config: your name, for the record. Default: your user name.", Environment.UserName);
+            "--officer", "NAME", "With --config: your name, for the record. Default: your user name.",
+            Environment.UserName);
         var port = Count("--port", "N", "Without --config: the port on this machine. 0: a free one.", 0, 0, 65_535);
         var command = new CommandWithExample("console",
-            "Shows the federation in your browser, until Ctrl+C. With --config: the console of a hospital's data officer. "
-                + "Each link works once.",
+            "Shows the federation in your browser, until Ctrl+C. With --config: the console of a hospital's data "
+                + "officer. Each link works once.",
             "fedactors console --identity ~/.fedactors")
         {
             config, officer, port,

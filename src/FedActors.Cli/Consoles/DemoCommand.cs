@@ -28,7 +28,8 @@ internal static class DemoCommand
                 await RunAsync(parsed.GetValue(output)!, terminal, parsed.GetValue(json), cancel);
             }
             // Ctrl+C reaches the nodes too. Their end is then no failure.
-            catch (Exception e) when (cancel.IsCancellationRequested && e is OperationCanceledException or FaultException)
+            catch (Exception e) when (cancel.IsCancellationRequested
+                && e is OperationCanceledException or FaultException)
             {
             }
             terminal.ProgressText.WriteLine("The demo has ended. All nodes are stopped.");
@@ -39,10 +40,12 @@ internal static class DemoCommand
     private static async Task RunAsync(string path, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         using var folder = RehearsalFolder.Open(path);
-        var options = new SimulationOptions(Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
+        var options = new SimulationOptions(
+            Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
         await using var rehearsal = new Rehearsal(job, path, port: 0, terminal);
-        var study = new RehearsedStudy("biopsies", "Can five hospitals together learn to recognise malignant breast tumours?");
+        var study = new RehearsedStudy(
+            "biopsies", "Can five hospitals together learn to recognise malignant breast tumours?", HasBudget: false);
         await rehearsal.LeaveApprovalAsync(study, Visited, cancel);
         var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
         await using var console = await OpenConsole.StartAsync(line, port: 0, terminal);
@@ -51,7 +54,8 @@ internal static class DemoCommand
         {
             var hospital = ConsoleCommand.InviteOfficer(node, "visitor", terminal.Clock);
             var federation = console.IssueLink();
-            terminal.Answer(isJson, new { Hospital = hospital, Federation = federation }, Explain(hospital, federation));
+            terminal.Answer(
+                isJson, new { Hospital = hospital, Federation = federation }, Explain(hospital, federation));
         }, cancel);
         await rehearsal.SuperviseAsync(serving);
     }
@@ -68,6 +72,7 @@ internal static class DemoCommand
         3. In the researcher's console, click the job. Watch the training, and read the report.
         4. In your console, see the result for your own patients, and "What left".
 
+        A refusal or an abort ends the job for good. To try again, start the demo again.
         Each link works once. Enter prints new ones. Ctrl+C ends the demo.
         """;
 

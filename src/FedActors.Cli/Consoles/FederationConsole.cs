@@ -5,7 +5,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Consoles;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
@@ -34,7 +33,8 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
         routes.MapGet("/datasets", async (Visit visit) =>
             visit.Show<DatasetsPage>("Datasets", await hub.AskAsync<Catalogue>(new ListDatasets(), visit.Cancel)));
         routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
-        routes.MapGet("/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
+        routes.MapGet(
+            "/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
         routes.MapGet("/studies/{study}", ShowStudyAsync);
         routes.MapGet("/jobs", async (Visit visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
         routes.MapGet("/jobs/{job}", ShowJobAsync);
@@ -67,7 +67,8 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
             yield return new("Who did what", "audit");
     }
 
-    private Task<Proposal[]> ListStudiesAsync(Visit visit) => hub.ListAsync<Proposal>(new ListStudies(), "studies", visit.Cancel);
+    private Task<Proposal[]> ListStudiesAsync(Visit visit) =>
+        hub.ListAsync<Proposal>(new ListStudies(), "studies", visit.Cancel);
 
     private Task<Job[]> ListJobsAsync(Visit visit) => hub.ListAsync<Job>(new ListJobs(), "jobs", visit.Cancel);
 
@@ -125,7 +126,8 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
             var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
             var quiet = terminal with { Progress = silent };
             await hub.UseAsync(
-                node => OperatorCommands.ExportAsync(node, job, folder, DataStory.None, quiet, visit.Cancel), visit.Cancel);
+                node => OperatorCommands.ExportAsync(node, job, folder, DataStory.None, quiet, visit.Cancel),
+                visit.Cancel);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);
             await ZipFile.CreateFromDirectoryAsync(folder, archive, visit.Cancel);

@@ -34,7 +34,8 @@ internal sealed class HubLine : IDisposable
 
     /// <summary>Runs a command, and reads its document.</summary>
     /// <exception cref="FaultException">The hub cannot be reached, or it has refused.</exception>
-    public async Task<T> AskAsync<T>(OperatorRequest request, CancellationToken cancel, JsonSerializerOptions? json = null)
+    public async Task<T> AskAsync<T>(
+        OperatorRequest request, CancellationToken cancel, JsonSerializerOptions? json = null)
     {
         var document = await UseAsync(hub => OperatorCommands.AnswerAsync(hub, request, cancel), cancel);
         return document.Deserialize<T>(json ?? JsonSerializerOptions.Web)!;
@@ -52,7 +53,8 @@ internal sealed class HubLine : IDisposable
         {
             return await work(_hub);
         }
-        catch (FaultException e) when (e.ExitCode == ExitCode.CannotConnect || e.Faults[0].Number == FaultNumber.NodeNotLeading)
+        catch (FaultException e) when (e.ExitCode == ExitCode.CannotConnect
+            || e.Faults[0].Number == FaultNumber.NodeNotLeading)
         {
             // Other requests may still use the old key, so the garbage collector frees it.
             _hub = await _connect(cancel);

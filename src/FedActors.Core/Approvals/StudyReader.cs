@@ -24,6 +24,7 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
     private const double Rounding = 1 + 1e-12;
 
     private readonly ConcurrentDictionary<(Digest Study, Digest Text), StudyJob> _jobs = new();
+    private readonly ConcurrentDictionary<Digest, ImmutableArray<StudyJob>> _planned = new();
 
     /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
     public static bool IsName(string name) =>
@@ -45,7 +46,16 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
 
     /// <summary>Checks a study, and returns its planned jobs.</summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
-    public ImmutableArray<StudyJob> ReadPlanned(SignedStudy study)
+    public ImmutableArray<StudyJob> ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, _ => Check(study));
+
+    /// <summary>
+    /// Whether the study has planned exactly this job. Comments and layout of the text do not matter.
+    /// </summary>
+    /// <inheritdoc cref="ReadPlanned" path="/exception"/>
+    public bool IsPlanned(SignedStudy study, StudyJob job) =>
+        ReadPlanned(study).Any(planned => PlanHash.Of(planned.Plan) == PlanHash.Of(job.Plan));
+
+    private ImmutableArray<StudyJob> Check(SignedStudy study)
     {
         if (FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
@@ -61,13 +71,6 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
                 "Raise epsilon or delta of the study, or lower those of the jobs."));
         return jobs;
     }
-
-    /// <summary>
-    /// Whether the study has planned exactly this job. Comments and layout of the text do not matter.
-    /// </summary>
-    /// <inheritdoc cref="ReadPlanned" path="/exception"/>
-    public bool IsPlanned(SignedStudy study, StudyJob job) =>
-        ReadPlanned(study).Any(planned => PlanHash.Of(planned.Plan) == PlanHash.Of(job.Plan));
 
     private static IEnumerable<Fault> FindFaults(SignedStudy study)
     {

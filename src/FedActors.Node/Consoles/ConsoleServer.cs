@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Claims;
 using FedActors.Core.Faults;
@@ -43,7 +42,7 @@ public sealed class ConsoleServer : IAsyncDisposable
             kestrel.Limits.MaxRequestBodySize = LongestForm;
             door.Listen(kestrel);
         });
-        AddServices(builder.Services.AddSingleton(console).AddSingleton(clock), clock);
+        AddServices(builder.Services.AddSingleton(console).AddSingleton(clock));
         _app = builder.Build();
         _app.Use(GuardAsync).UseRouting().UseAuthentication().Use(RequireLoginAsync);
         MapAsset("/style.css", "text/css", Pages.ReadResource("report.css") + Pages.ReadResource("console.css"));
@@ -79,7 +78,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         await _app.DisposeAsync();
     }
 
-    private void AddServices(IServiceCollection services, TimeProvider clock)
+    private void AddServices(IServiceCollection services)
     {
         services.AddRouting().AddSingleton<IHostLifetime, NoSignals>();
         services.AddDataProtection().UseEphemeralDataProtectionProvider();
@@ -98,7 +97,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         var login = services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie(session =>
         {
             session.Cookie.Name = "fedactors-session";
-            session.SessionStore = new Sessions(clock);
+            session.Events = new Sessions();
             session.ExpireTimeSpan = _door.Session;
             // A page that refreshes itself must not keep its session alive.
             session.SlidingExpiration = false;

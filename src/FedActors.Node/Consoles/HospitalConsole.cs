@@ -16,12 +16,16 @@ using Microsoft.AspNetCore.Routing;
 
 namespace FedActors.Consoles;
 
-/// <summary>The data officer's pages. Each form calls the <see cref="DataOfficer"/>, as the command line does.</summary>
+/// <summary>
+/// The data officer's pages. Each form calls the <see cref="DataOfficer"/>, as the command line does.
+/// </summary>
 internal sealed class HospitalConsole(
     NodePlan started, MemberIdentity identity, HospitalRole hospital, NodeHealth health, TrainerKind trainers,
     TimeProvider clock) : IConsole
 {
     private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
+
+    private readonly KeptResults _results = new(started.Data);
 
     public string Site => identity.Name;
 
@@ -37,7 +41,7 @@ internal sealed class HospitalConsole(
 
     public void MapPages(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/", (Visit visit) => visit.Show<InboxPage>("Inbox", Glance(visit).ListStudies()));
+        routes.MapGet("/", ShowInbox);
         routes.MapGet("/studies", (Visit visit) => visit.Show<StudiesPage>("Studies", Glance(visit).ListStudies()));
         routes.MapGet("/releases", ShowReleases);
         routes.MapGet("/releases/all.csv", SendReleases);
@@ -50,20 +54,20 @@ internal sealed class HospitalConsole(
             visit.Show<ApprovalSheet>($"Study {study}", Open(visit).Review(study)));
         study.MapGet("/jobs/{job}", ShowJob);
         study.MapGet("/jobs/{job}/report", ShowReport);
-        study.MapPost("/approve", (Visit visit, string study) => Decide(visit, study, officer =>
-            officer.Approve(study, ReadUnplanned(visit), AcceptsDifference(visit))));
-        study.MapPost("/renew", (Visit visit, string study) =>
-            Decide(visit, study, officer => officer.Renew(study, AcceptsDifference(visit))));
+        study.MapPost("/approve", Approve);
+        study.MapPost("/renew", Renew);
         // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
         study.MapPost("/refuse", (Visit visit, string study) =>
         {
             Glance(visit).Refuse(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
-        study.MapPost("/jobs/{job}/approve", (Visit visit, string study, string job) =>
-            Decide(visit, study, officer => officer.DecideJob(study, job, isApproved: true, reason: "")));
+        study.MapPost("/jobs/{job}/approve", ApproveJob);
         study.MapPost("/jobs/{job}/refuse", (Visit visit, string study, string job) =>
-            Decide(visit, study, officer => officer.DecideJob(study, job, isApproved: false, visit.ReadReason())));
+        {
+            Glance(visit).DecideJob(study, job, isApproved: false, visit.ReadReason());
+            return visit.GoTo($"studies/{study}");
+        });
     }
 
     private DataOfficer Glance(Visit visit) => new(started, visit.Person, clock);
@@ -77,10 +81,53 @@ internal sealed class HospitalConsole(
         return started with { Hospital = started.Hospital! with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
     }
 
-    private IResult Decide(Visit visit, string study, Action<DataOfficer> decide)
+    private IResult Approve(Visit visit, string study)
     {
-        decide(Open(visit));
+        var officer = Open(visit);
+        var review = officer.Review(study);
+        // A colleague may have decided during the review's query.
+        RequireSeen(visit, (review with { Study = officer.Glance(study).Study }).Stamp());
+        officer.Approve(study, ReadUnplanned(visit), AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
+    }
+
+    private IResult Renew(Visit visit, string study)
+    {
+        var officer = Open(visit);
+        RequireSeen(visit, officer.Glance(study).Stamp());
+        officer.Renew(study, AcceptsDifference(visit));
+        return visit.GoTo($"studies/{study}");
+    }
+
+    private IResult ApproveJob(Visit visit, string study, string job)
+    {
+        var officer = Open(visit);
+        var review = officer.Glance(study);
+        RequireSeen(visit, review.Stamp(review.Book.FindJob($"{study}.{job}")));
+        officer.DecideJob(study, job, isApproved: true, reason: "");
+        return visit.GoTo($"studies/{study}");
+    }
+
+    // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
+    private static void RequireSeen(Visit visit, string stamp)
+    {
+        if (visit.Read("seen") != stamp)
+            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+                "There is a new decision or warning since you opened the page. Nothing was changed.", "",
+                "Go back, load the page again, and read it."));
+    }
+
+    // A fault in the node file must not hide the page with the withdrawal.
+    private StudyReview Look(Visit visit, string study)
+    {
+        try
+        {
+            return Open(visit).Glance(study);
+        }
+        catch (FaultException)
+        {
+            return Glance(visit).Glance(study);
+        }
     }
 
     private static bool AcceptsDifference(Visit visit) => visit.Read("accept-difference") == "on";
@@ -93,27 +140,18 @@ internal sealed class HospitalConsole(
             FaultNumber.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
     };
 
-    private IResult ShowStudy(Visit visit, string study)
-    {
-        StudyReview review;
-        try
-        {
-            review = Open(visit).Glance(study);
-        }
-        catch (FaultException)
-        {
-            review = Glance(visit).Glance(study);
-        }
-        var results = new KeptResults(started.Data);
-        return visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(review, results.Holds));
-    }
+    private IResult ShowInbox(Visit visit) =>
+        visit.Show<InboxPage>("Inbox", new InboxPage.Model(Glance(visit).ListStudies(), _results.Holds));
+
+    private IResult ShowStudy(Visit visit, string study) =>
+        visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds));
 
     private IResult ShowJob(Visit visit, string study, string job)
     {
-        var review = Glance(visit).Glance(study);
+        var review = Look(visit, study);
         var text = review.FindText(job);
         var name = $"{study}.{job}";
-        var result = new KeptResults(started.Data).Find(name);
+        var result = _results.Find(name);
         var test = new SnapshotStore(HospitalPatients.LocateSnapshots(started)).FindTest(name);
         var asked = review.Reader.ReadJob(review.Study.Signed, text, name);
         return visit.Show<JobPage>($"Job {job}", new JobPage.Model(review, asked, text, result, test));
@@ -122,7 +160,8 @@ internal sealed class HospitalConsole(
     private IResult ShowReport(Visit visit, string study, string job)
     {
         var known = hospital.Book.Read().FindJob($"{study}.{job}") ?? throw new FaultException(Visit.UnknownPage);
-        return visit.ShowReport(new KeptResults(started.Data).Find(known.Name) ?? throw new FaultException(Visit.UnknownPage));
+        return visit.ShowReport(
+            _results.Find(known.Name) ?? throw new FaultException(Visit.UnknownPage));
     }
 
     private ReleaseListing ReadReleases(string? study, bool keepsEntries)

@@ -1,9 +1,7 @@
 using System.Net;
-using System.Net.Security;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
@@ -22,6 +20,7 @@ namespace FedActors.Consoles;
 /// Only the members of one group get a session.</summary>
 internal sealed class IntranetDoor : ConsoleDoor
 {
+    private const int LongestName = 100;
     private const string Where = "node.hospital.console.intranet";
 
     private static readonly string[] NameClaims = ["name", "preferred_username", "email"];
@@ -50,14 +49,16 @@ internal sealed class IntranetDoor : ConsoleDoor
             or ArgumentException)
         {
             throw new FaultException(new Fault(FaultNumber.ConsoleUnavailable,
-                "The console's certificate or its key cannot be read.", Where, "Give two PEM files that belong together."));
+                "The console's certificate or its key cannot be read.", Where,
+                "Give two PEM files that belong together."));
         }
     }
 
     internal override void Listen(KestrelServerOptions kestrel) =>
         kestrel.Listen(IPAddress.Parse(_plan.Listen), _plan.Address.Port, listen => listen.UseHttps(_tls));
 
-    internal override bool AcceptsHost(string host) => host.Equals(_plan.Address.Host, StringComparison.OrdinalIgnoreCase);
+    internal override bool AcceptsHost(string host) =>
+        host.Equals(_plan.Address.Host, StringComparison.OrdinalIgnoreCase);
 
     internal override void AddLogin(AuthenticationBuilder login) => login.AddOpenIdConnect(provider =>
     {
@@ -88,7 +89,8 @@ internal sealed class IntranetDoor : ConsoleDoor
         {
             await context.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme);
         }
-        catch (Exception e) when (e is InvalidOperationException or HttpRequestException or OpenIdConnectProtocolException)
+        catch (Exception e)
+            when (e is InvalidOperationException or HttpRequestException or OpenIdConnectProtocolException)
         {
             throw Refuse("The node cannot reach your provider, or the provider refuses this client.");
         }
@@ -102,7 +104,7 @@ internal sealed class IntranetDoor : ConsoleDoor
             throw Refuse("Your provider does not list you among this hospital's data officers.");
         var subject = person.FindFirstValue("sub")!;
         var name = NameClaims.Select(person.FindFirstValue).FirstOrDefault(text => !string.IsNullOrWhiteSpace(text));
-        var officer = PeerText.Safe(name is null ? subject : $"{name} ({subject})");
+        var officer = PeerText.Safe(name is null ? subject : $"{string.Concat(name.EnumerateRunes().Take(LongestName))} ({subject})");
         ticket.Principal = new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, officer)], "oidc"));
         return Task.CompletedTask;
     }

@@ -42,7 +42,8 @@ public sealed class LoginLinks(string folder, TimeProvider clock)
         if (!File.Exists(AddressFile))
             return null;
         var code = RandomNumberGenerator.GetHexString(32, lowercase: true);
-        PrivateFile.WriteAllText(Name(code), JsonSerializer.Serialize(new Ticket(person, clock.GetUtcNow() + Lifetime)));
+        PrivateFile.WriteAllText(
+            Name(code), JsonSerializer.Serialize(new Ticket(person, clock.GetUtcNow() + Lifetime)));
         return new Uri(new Uri(File.ReadAllText(AddressFile)), $"login/{code}");
     }
 

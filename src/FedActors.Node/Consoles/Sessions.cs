@@ -5,32 +5,30 @@ using Microsoft.AspNetCore.Authentication.Cookies;
 
 namespace FedActors.Consoles;
 
-/// <summary>The open sessions of a console. A cookie only names one, so a logout also ends every copy of the cookie.
-/// </summary>
-internal sealed class Sessions(TimeProvider clock) : ITicketStore
+/// <summary>Gives each login a number of its own, so that a logout also ends every copy of its cookie.</summary>
+internal sealed class Sessions : CookieAuthenticationEvents
 {
-    private readonly ConcurrentDictionary<string, AuthenticationTicket> _open = [];
+    private const string Number = "session";
 
-    public Task<string> StoreAsync(AuthenticationTicket ticket)
-    {
-        foreach (var ended in _open.Where(session => session.Value.Properties.ExpiresUtc < clock.GetUtcNow()))
-            _open.TryRemove(ended);
-        var key = RandomNumberGenerator.GetHexString(32);
-        _open[key] = ticket;
-        return Task.FromResult(key);
-    }
+    private readonly ConcurrentDictionary<string, bool> _ended = [];
 
-    public Task RenewAsync(string key, AuthenticationTicket ticket)
+    public override Task SigningIn(CookieSigningInContext context)
     {
-        _open[key] = ticket;
+        context.Properties.SetString(Number, RandomNumberGenerator.GetHexString(32));
         return Task.CompletedTask;
     }
 
-    public Task<AuthenticationTicket?> RetrieveAsync(string key) => Task.FromResult(_open.GetValueOrDefault(key));
-
-    public Task RemoveAsync(string key)
+    public override Task ValidatePrincipal(CookieValidatePrincipalContext context)
     {
-        _open.TryRemove(key, out _);
+        if (_ended.ContainsKey(context.Properties.GetString(Number)!))
+            context.RejectPrincipal();
         return Task.CompletedTask;
+    }
+
+    public override async Task SigningOut(CookieSigningOutContext context)
+    {
+        var login = await context.HttpContext.AuthenticateAsync();
+        if (login.Properties?.GetString(Number) is { } number)
+            _ended[number] = true;
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -76,7 +77,8 @@ public sealed partial class Visit(HttpContext context)
     {
         var (title, status) = refused switch
         {
-            { Faults: [{ Number: FaultNumber.LoginNeeded }] } => ("You are not logged in", StatusCodes.Status401Unauthorized),
+            { Faults: [{ Number: FaultNumber.LoginNeeded }] } =>
+                ("You are not logged in", StatusCodes.Status401Unauthorized),
             { Faults: [{ Number: FaultNumber.PageUnknown }] } => ("Not found", StatusCodes.Status404NotFound),
             { ExitCode: ExitCode.CannotConnect } => ("The hub is unreachable", StatusCodes.Status503ServiceUnavailable),
             { ExitCode: ExitCode.NotReady } => ("Not ready yet", StatusCodes.Status503ServiceUnavailable),
@@ -89,8 +91,15 @@ public sealed partial class Visit(HttpContext context)
 
     // Razor escapes all text. But invisible characters in a peer's text could still hide or reorder words.
     private static IResult SendHtml(string html, int status) =>
-        Results.Text(Invisible().Replace(html, ""), "text/html; charset=utf-8", statusCode: status);
+        Results.Text(Suspect().Replace(html, KeepIfVisible), "text/html; charset=utf-8", statusCode: status);
 
-    [GeneratedRegex(@"\p{Cf}")]
-    private static partial Regex Invisible();
+    private static string KeepIfVisible(Match letter)
+    {
+        var code = letter.Groups[1].Success ? Convert.ToInt32(letter.Groups[1].Value, 16) : letter.Value[0];
+        return CharUnicodeInfo.GetUnicodeCategory(code) == UnicodeCategory.Format ? "" : letter.Value;
+    }
+
+    // Razor writes some characters as numbers.
+    [GeneratedRegex(@"\p{Cf}|&#x([0-9A-F]+);")]
+    private static partial Regex Suspect();
 }

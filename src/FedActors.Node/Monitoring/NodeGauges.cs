@@ -48,7 +48,9 @@ internal sealed class NodeGauges(
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Looks at what waits, for the next measurement. The gauges are absent while the node cannot tell.</summary>
+    /// <summary>
+    /// Looks at what waits, for the next measurement. The gauges are absent while the node cannot tell.
+    /// </summary>
     public async Task LookAsync()
     {
         try

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
@@ -9,6 +10,8 @@ namespace FedActors.Monitoring;
 internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) : INeeds
 {
     private const string Job = "job";
+
+    private readonly ConcurrentDictionary<string, (DateTimeOffset At, bool HasRun)> _starts = [];
 
     public IReadOnlyList<string> Kinds => [Job];
 
@@ -27,8 +30,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
 
     private Need? Describe(Scheduling.JobView job)
     {
-        var submitted = job.Job.SubmittedAt;
-        var since = job.Progress is { Committed: > 0 } progress && progress.Since > submitted ? progress.Since : submitted;
+        var since = FindLastMove(job);
         var isDue = clock.GetUtcNow() - since >= node.Hub!.StuckAfter;
         if (job.Stage != JobStage.Waiting && !(job.Stage == JobStage.Running && isDue))
             return null;
@@ -38,5 +40,18 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
         {
             IsDue = isDue,
         };
+    }
+
+    // A job moves when it is submitted, resumed, first runs, or commits a round. Failed attempts are no move.
+    private DateTimeOffset FindLastMove(Scheduling.JobView job)
+    {
+        var start = _starts.GetValueOrDefault(job.Job.Name);
+        if (job.Stage == JobStage.Paused || job.Stage == JobStage.Running && !start.HasRun)
+        {
+            start = (clock.GetUtcNow(), HasRun: job.Stage == JobStage.Running);
+            _starts[job.Job.Name] = start;
+        }
+        var committed = job.Progress is { Committed: > 0 } progress ? progress.Since : default;
+        return new[] { job.Job.SubmittedAt, start.At, committed }.Max();
     }
 }

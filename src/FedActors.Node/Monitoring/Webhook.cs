@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
@@ -9,8 +8,8 @@ using Microsoft.Extensions.Logging;
 
 namespace FedActors.Monitoring;
 
-/// <summary>Posts one message for each <see cref="Need"/> to <c>node.webhook</c>. A file remembers what the receiver has
-/// accepted. So a restart repeats nothing, and loses nothing.</summary>
+/// <summary>Posts one message for each <see cref="Need"/> to <c>node.webhook</c>. A file remembers what the receiver
+/// has accepted. So a restart repeats nothing, and loses nothing.</summary>
 internal sealed class Webhook(
     NodePlan node, MemberIdentity identity, INeeds needs, TimeProvider clock, ILogger<Webhook> log) : BackgroundService
 {
@@ -54,15 +53,20 @@ internal sealed class Webhook(
             }
             return null;
         }
-        // The node's health reports why it cannot tell what waits.
-        catch (FaultException)
+        // A node that is still starting has nothing to tell.
+        catch (FaultException e) when (e.ExitCode == ExitCode.NotReady)
         {
             return null;
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or UnauthorizedAccessException
-            || e is OperationCanceledException && !stop.IsCancellationRequested)
+        // No failure here may stop the node.
+        catch (Exception e) when (!stop.IsCancellationRequested)
         {
-            return e is HttpRequestException request ? $"{request.HttpRequestError}" : e.GetType().Name;
+            return e switch
+            {
+                HttpRequestException request => $"{request.HttpRequestError}",
+                FaultException fault => $"The node cannot tell what waits ({fault.Faults[0].Code})",
+                _ => e.GetType().Name,
+            };
         }
     }
 
@@ -71,7 +75,9 @@ internal sealed class Webhook(
     // Slack, Mattermost and Rocket.Chat show the key text.
     private StringContent Describe(Need need)
     {
-        var message = new { Text = $"FedActors at {identity.Name}: {need.Text}", Site = identity.Name, need.Kind, need.Name, need.Since };
-        return new StringContent(JsonSerializer.Serialize(message, JsonSerializerOptions.Web), null, "application/json");
+        var message = new { Text = $"FedActors at {identity.Name}: "
+            + $"{need.Text}", Site = identity.Name, need.Kind, need.Name, need.Since };
+        return new StringContent(
+            JsonSerializer.Serialize(message, JsonSerializerOptions.Web), null, "application/json");
     }
 }

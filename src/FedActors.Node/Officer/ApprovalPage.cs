@@ -34,7 +34,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             Collect("Who can read it", DescribeReaders(review)),
             Collect("Privacy budget", DescribeBudget(review)),
             Collect("Remaining risks", DescribeRisks(review)),
-            Collect("Decisions so far", ListDecisions(review.Study).Select(DescribeDecision)),
+            Collect("Decisions so far", ListDecisions(review.Study).Select(one => DescribeDecision(one, review.Study))),
             Collect(CommandsHeading, DescribeCommands(review)),
         ];
         return new ApprovalPage(
@@ -115,8 +115,14 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         var declared = dictionary.Entries.Where(entry => review.Plan.Covers(entry.Name)).Select(entry => entry.Name);
         foreach (var name in declared.Union(review.Plan.Columns, StringComparer.OrdinalIgnoreCase))
         {
-            var meaning = name.EndsWith('*') ? "every such column that you declare" : dictionary.Find(name)?.Label;
-            yield return meaning is { Length: > 0 } ? $"  {name}: {meaning}" : $"  {name}";
+            yield return dictionary.Find(name) switch
+            {
+                { Label.Length: > 0 } column => $"  {name}: {column.Label}",
+                not null => $"  {name}",
+                _ when name == "*" => "  and each column that you add to the dictionary",
+                _ when name.EndsWith('*') => $"  each column of your dictionary that fits \"{name}\"",
+                _ => $"  \"{name}\": your dictionary has no such column",
+            };
         }
     }
 
@@ -161,7 +167,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         { Decision.IsApproved: false } => $"refused by {job.Decision.Officer}",
         { Begun: not null } => "has begun",
         { Decision.IsApproved: true } => $"approved by {job.Decision.Officer}",
-        _ when review.Waiting.Contains(job) => "WAITS FOR YOUR DECISION",
+        _ when review.IsWaiting(job) => "WAITS FOR YOUR DECISION",
         _ => "has not begun",
     };
 
@@ -174,7 +180,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return $"  It sends at most {job.Limits.MostRounds:#,0} rounds of: {string.Join("; ", job.Limits.Sums)}.";
         yield return job.HasNoise
             ? $"  With noise ({EnumText.Of(plan.Privacy.Mode)}): {job.Cost}."
-            : $"  Without noise. Its result hides counts below {plan.MinimumCount}.";
+            : $"  Without noise. Its result hides counts below {plan.MinimumCount}, but rates and curves can imply them.";
         if (plan.StartFrom is { } earlier)
             yield return $"  It starts from the model of job {earlier}. Its own noise does not protect that model.";
         if (plan.Privacy.Declared)
@@ -201,7 +207,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return "The totals of all hospitals, with small counts that results hide: the hub, and the nodes of the "
             + "study's hospitals.";
         yield return "This hospital's own sums: nobody, unless a job above says that it is not masked. But if most "
-            + "other hospitals help the hub, or if only this hospital has a value, the totals reveal them.";
+            + "other hospitals help the hub, or if only this hospital has a value, the totals reveal them. "
+            + "The remaining risks below may name another way.";
     }
 
     private static IEnumerable<string> DescribeBudget(StudyReview review)
@@ -213,6 +220,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         }
         yield return $"Its jobs with noise may together spend {budget}. Unplanned jobs with noise run within this "
             + "budget, without asking you. Spent budget never comes back.";
+        yield return "Noise is a random error that the node adds to its sums. Epsilon bounds what they then reveal.";
         yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly any.";
         if (TryReadPolicy(review) is { } policy && review.ReadSpent() is { } spent)
             yield return $"Your policy allows {policy.Lifetime} for all studies together. Spent so far: {spent}.";
@@ -234,7 +242,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             + "Epsilon does not cover jobs without noise.";
         yield return rule == WithoutNoise.SameHospitals
             ? "Your policy lets a sum without noise open only if it holds all hospitals of the study."
-            : "Your policy lets sums open without some hospitals. The hub can subtract two sums, "
+            : "Your policy lets a sum open while some hospitals are missing. The hub can then subtract two sums, "
                 + "and so learn this hospital's own.";
     }
 
@@ -254,13 +262,14 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         study.Decisions.Concat(study.Jobs.Select(job => job.Decision).OfType<StudyEvent>())
             .OrderBy(decision => decision.At);
 
-    private static string DescribeDecision(StudyEvent decision) => decision switch
+    private static string DescribeDecision(StudyEvent decision, StudyEntry study) => decision switch
     {
         StudyEvent.StudyApproved e => $"{e.At:u}: {e.Officer} approved it, with {e.Patients:#,0} patients and "
             + $"{e.UnplannedJobs} unplanned jobs. {e.Warnings}",
         StudyEvent.JobDecided e =>
             $"{e.At:u}: {e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
-        StudyEvent.StudyRefused e => $"{e.At:u}: {e.Officer} refused it, or withdrew. {e.Reason}",
+        StudyEvent.StudyRefused e when study.Decisions.IndexOf(e) > 0 => $"{e.At:u}: {e.Officer} withdrew. {e.Reason}",
+        StudyEvent.StudyRefused e => $"{e.At:u}: {e.Officer} refused it. {e.Reason}",
         _ => throw new ArgumentOutOfRangeException(nameof(decision), decision, "This is no decision about a study."),
     };
 

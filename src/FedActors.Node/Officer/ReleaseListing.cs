@@ -216,7 +216,7 @@ public sealed class ReleaseListing(string? study, string? job)
 
         public IEnumerable<KeyValuePair<string, string>> ListFacts()
         {
-            var steps = string.Join(", ", _steps.Select(step => $"{step.Key} {step.Value:#,0}"));
+            var steps = string.Join(", ", _steps.Select(step => $"{step.Value:#,0} in step {step.Key}"));
             yield return new("asked by", NameSome(_people));
             yield return new("when", $"{WriteTime(first.Time)} to {WriteTime(_last)}");
             yield return new("released", $"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes");

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.Text;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
@@ -34,9 +36,19 @@ public sealed record StudyReview(
     public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !Reader.IsPlanned(Study.Signed, Read(job)));
 
     /// <summary>The amendments that wait for the officer.</summary>
-    public IEnumerable<JobEntry> Waiting => Verdict == Verdict.Approved
-        ? Amendments.Where(job => new Amendment(Reader, Study, job).NeedsDecision)
-        : [];
+    public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
+
+    public bool IsWaiting(JobEntry job) => Verdict == Verdict.Approved
+        && new Amendment(Reader, Study, job).NeedsDecision && !Reader.IsPlanned(Study.Signed, Read(job));
+
+    /// <summary>Changes with each decision and each warning. An approval counts only for the stamp that its officer saw.
+    /// </summary>
+    /// <param name="job">The job to decide about; null for the study.</param>
+    public string Stamp(JobEntry? job = null)
+    {
+        var seen = $"{Study.Decisions.Count} {job?.Decision?.At:O} {string.Join('\n', ListWarnings())}";
+        return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
+    }
 
     public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Text, job.Name);
 

@@ -84,6 +84,9 @@ public sealed class RehearsedJob
         return job;
     }
 
+    private static string Budget =>
+        $"privacy {{ epsilon = {SimulatedPrivacy.EpsilonLifetime}, delta = {SimulatedPrivacy.DeltaLifetime} }}";
+
     /// <summary>A study file that plans this job, and allows every declared column.</summary>
     /// <param name="jobFile">The name of the file with <see cref="Text"/>.</param>
     public string WriteStudy(RehearsedStudy study, string jobFile, DateTimeOffset now) => $$"""
@@ -96,7 +99,7 @@ public sealed class RehearsedJob
           dataset = {{JsonValue.Create(Dataset).ToJsonString()}}
           columns = ["*"]
           jobs = ["{{jobFile}}"]
-          privacy { epsilon = {{SimulatedPrivacy.EpsilonLifetime}}, delta = {{SimulatedPrivacy.DeltaLifetime}} }
+          {{(study.HasBudget ? Budget : "")}}
         }
 
         """;
@@ -173,4 +176,4 @@ public sealed record RehearsedHospital(string Site, HospitalRecords Records, int
 
 /// <summary>The study of a rehearsal.</summary>
 /// <param name="Purpose">Without quotation marks.</param>
-public sealed record RehearsedStudy(string Name, string Purpose);
+public sealed record RehearsedStudy(string Name, string Purpose, bool HasBudget = true);

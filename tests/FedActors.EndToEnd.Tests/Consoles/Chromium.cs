@@ -4,7 +4,9 @@ using Microsoft.Playwright;
 
 namespace FedActors.EndToEnd.Tests.Consoles;
 
-/// <summary>A real browser without internet. It saves each page that it inspects in <c>artifacts/screenshots</c>.</summary>
+/// <summary>
+/// A real browser without internet. It saves each page that it inspects in <c>artifacts/screenshots</c>.
+/// </summary>
 internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyncDisposable
 {
     private const int PatienceMs = 120_000;

@@ -1,5 +1,4 @@
 using FedActors.Core.Identity;
-using Microsoft.Playwright;
 
 namespace FedActors.EndToEnd.Tests.Consoles;
 
@@ -47,6 +46,7 @@ public sealed class ConsoleTests : StudyFixture
     {
         await using var browser = await Chromium.StartAsync();
         var olga = Office.Enrol(Role.Operator, "olga");
+        var audrey = Office.Enrol(Role.Auditor, "audrey");
         await StartAsync();
         using var console = Serve(olga, out var link);
         var page = await browser.OpenAsync(link);
@@ -65,6 +65,11 @@ public sealed class ConsoleTests : StudyFixture
         await browser.InspectAsync(page, "operator-job");
         await page.ConfirmAsync("Abort", "Paris is away.");
         await page.GetByText("aborted", new() { Exact = true }).WaitForAsync();
+        using var audit = Serve(audrey, out link);
+        var auditor = await browser.OpenAsync(link);
+        await auditor.FollowAsync("Who did what");
+        await auditor.Locator("tr", new() { HasText = "olga" }).GetByText("job abort").First.WaitForAsync();
+        await browser.InspectAsync(auditor, "auditor");
 
         await Federation.StopAsync("hub");
 
@@ -90,7 +95,7 @@ public sealed class ConsoleTests : StudyFixture
 
         Assert.That(await VisitAsync(Office.Researcher), Is.EqualTo("job curve report download"));
         Assert.That(await VisitAsync(sam), Is.Empty);
-        Assert.That(await VisitAsync(olga), Is.EqualTo("job audit suspend"));
+        Assert.That(await VisitAsync(olga), Is.EqualTo("job suspend"));
         Assert.That(await VisitAsync(audrey), Is.EqualTo("job audit"));
     }
 
@@ -107,13 +112,32 @@ public sealed class ConsoleTests : StudyFixture
         {
             using var officer = new ConsoleClient(InviteOfficer(hospital));
             await officer.LogInAsync();
-            Assert.That(() => officer.GetAsync("").Result.Html, Does.Contain("Approve this job").After(60_000, 50));
+            Assert.That(() => officer.GetAsync("").Result.Html, Does.Contain("Unplanned job").After(60_000, 50));
             Assert.That(CountReleases(hospital), Is.Zero);
-            Assert.That((await officer.SubmitAsync("studies/trial/jobs/extra/approve")).Status, Is.EqualTo(200));
+            var page = await officer.GetAsync("studies/trial/jobs/extra");
+            Assert.That((await officer.ApproveAsync(page, "studies/trial/jobs/extra/approve")).Status, Is.EqualTo(200));
             Assert.That((await officer.GetAsync("")).Html, Does.Contain("Nothing waits for you."));
         }
 
         Assert.That(Run(Office.Researcher, "job watch extra"), Is.EqualTo("0"));
+    }
+
+    [Test]
+    public async Task An_old_approval_page_cannot_undo_the_withdrawal_of_a_colleague()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        using var officer = new ConsoleClient(InviteOfficer("paris"));
+        await officer.LogInAsync();
+        var old = await officer.GetAsync("studies/trial/approval");
+        Decide("paris", "approve trial");
+        Decide("paris", "withdraw trial");
+
+        Assert.That((await officer.ApproveAsync(old, "studies/trial/approve")).Html, Does.Contain("Nothing was changed."));
+        Assert.That(ListAnswers, Is.EqualTo("pending pending withdrawn").After(60_000, 50));
+
+        await officer.ApproveAsync(await officer.GetAsync("studies/trial/approval"), "studies/trial/approve");
+        Assert.That(ListAnswers, Is.EqualTo("pending pending approved").After(60_000, 50));
     }
 
     // Names what this person gets.
@@ -142,5 +166,6 @@ public sealed class ConsoleTests : StudyFixture
         return console;
     }
 
-    private Uri InviteOfficer(string hospital) => new($"{Ask($"console --config {NodeOf(hospital)} --officer Ada")["link"]}");
+    private Uri InviteOfficer(string hospital) =>
+        new($"{Ask($"console --config {NodeOf(hospital)} --officer Ada")["link"]}");
 }

@@ -47,7 +47,8 @@ public sealed class DemoTests
         await browser.InspectAsync(officer, "demo-approval");
 
         await officer.EmulateMediaAsync(new() { Media = Media.Print });
-        Assert.That(await officer.InnerTextAsync("body"), Does.Contain("signature of").And.Not.Contain("Your decision"));
+        Assert.That(
+            await officer.InnerTextAsync("body"), Does.Contain("signature of").And.Not.Contain("Your decision"));
         await officer.PdfAsync(new() { Path = Chromium.Locate("demo-approval.pdf"), Format = "A4" });
         await officer.EmulateMediaAsync(new() { Media = Media.Screen });
         await officer.SubmitAsync("Approve");

@@ -26,7 +26,8 @@ public sealed class ConsoleServerTests : IConsole
 
     public void MapPages(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/", (Visit visit) => visit.Show<Problem>(_text, (Fault[])[new(FaultNumber.Usage, _text, "", "")]));
+        routes.MapGet(
+            "/", (Visit visit) => visit.Show<Problem>(_text, (Fault[])[new(FaultNumber.Usage, _text, "", "")]));
         routes.MapGet("/broken", string () => throw new InvalidOperationException("Mrs Miller, 54"));
         routes.MapPost("/change", (Visit visit) =>
         {
@@ -61,7 +62,8 @@ public sealed class ConsoleServerTests : IConsole
             return await client.LogInAsync();
         }));
 
-        Assert.That(answers.Select(answer => answer.Status).Order(), Is.EqualTo((int[])[200, .. Enumerable.Repeat(401, 7)]));
+        Assert.That(
+            answers.Select(answer => answer.Status).Order(), Is.EqualTo((int[])[200, .. Enumerable.Repeat(401, 7)]));
         Assert.That(answers.Single(answer => answer.Status == 200).Html, Does.Contain("ada"));
     }
 
@@ -99,14 +101,23 @@ public sealed class ConsoleServerTests : IConsole
     public async Task A_logout_also_ends_a_stolen_copy_of_the_cookie()
     {
         using var client = await LogInAsync("ada");
-        using var thief = new ConsoleClient(_links.Issue("nobody")!);
-        foreach (Cookie cookie in client.Cookies.GetAllCookies())
-            thief.Cookies.Add(new Cookie(cookie.Name, cookie.Value, cookie.Path, cookie.Domain));
+        using var thief = CopyCookies(client);
         Assert.That((await thief.GetAsync("")).Status, Is.EqualTo(200));
 
         await client.SubmitAsync("logout");
 
         Assert.That((await thief.GetAsync("")).Status, Is.EqualTo(401));
+    }
+
+    [Test]
+    public async Task A_planted_cookie_does_not_become_that_of_the_next_person()
+    {
+        using var eve = await LogInAsync("eve");
+        using var victim = CopyCookies(eve);
+
+        Assert.That((await victim.GetAsync($"{_links.Issue("Lovelace")}")).Html, Does.Contain("Lovelace"));
+
+        Assert.That((await eve.GetAsync("")).Html, Does.Not.Contain("Lovelace"));
     }
 
     [Test]
@@ -135,7 +146,7 @@ public sealed class ConsoleServerTests : IConsole
     [Test]
     public async Task Hostile_text_stays_text_under_a_policy_without_inline_code()
     {
-        _text = "</title><script>alert(1)</script>\u202Eevil";
+        _text = "</title><script>alert(1)</script>\u202E\U000E0041evil";
         using var client = await LogInAsync("\"><img src=x>");
 
         var page = await client.GetAsync("");
@@ -154,6 +165,14 @@ public sealed class ConsoleServerTests : IConsole
 
         Assert.That(page.Status, Is.EqualTo(500));
         Assert.That(page.Html, Does.Contain("FA-").And.Not.Contain("Miller"));
+    }
+
+    private ConsoleClient CopyCookies(ConsoleClient owner)
+    {
+        var other = new ConsoleClient(_links.Issue("nobody")!);
+        foreach (Cookie cookie in owner.Cookies.GetAllCookies())
+            other.Cookies.Add(new Cookie(cookie.Name, cookie.Value, cookie.Path, cookie.Domain));
+        return other;
     }
 
     private async Task<ConsoleClient> LogInAsync(string person)

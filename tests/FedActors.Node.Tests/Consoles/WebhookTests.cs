@@ -26,7 +26,8 @@ public sealed class WebhookTests : StudyFixture
         var messages = new List<JsonNode>();
         while (messages.Count < 4)
             messages.Add(await ReceiveAsync(receiver));
-        Assert.That(messages.Select(message => $"{message["site"]} {message["kind"]} {message["name"]}"), Is.EquivalentTo(
+        Assert.That(
+            messages.Select(message => $"{message["site"]} {message["kind"]} {message["name"]}"), Is.EquivalentTo(
             SmallFederation.Hospitals.Select(site => $"{site} study-approval trial").Append("hub job trial.table")));
         Assert.That(messages.Select(message => $"{message}"), Has.None.Contain("secret"));
         using var http = new HttpClient();
@@ -44,10 +45,12 @@ public sealed class WebhookTests : StudyFixture
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
 
         Propose("table", "analysis = describe");
-        Assert.That(await http.GetStringAsync("metrics"), Does.Contain("fedactors_waiting{kind=\"study-approval\"} 1\n"));
+        Assert.That(
+            await http.GetStringAsync("metrics"), Does.Contain("fedactors_waiting{kind=\"study-approval\"} 1\n"));
 
         Decide("paris", "approve trial");
-        Assert.That(await http.GetStringAsync("metrics"), Does.Contain("fedactors_waiting{kind=\"study-approval\"} 0\n"));
+        Assert.That(
+            await http.GetStringAsync("metrics"), Does.Contain("fedactors_waiting{kind=\"study-approval\"} 0\n"));
     }
 
     private static async Task<JsonNode> ReceiveAsync(HttpListener receiver)

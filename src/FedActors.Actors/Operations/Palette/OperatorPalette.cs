@@ -73,7 +73,8 @@ public static partial class OperatorPalette
             ExportAsync).AsExport().For(Role.Researcher),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job], RoundsAsync).For(Everybody),
-        Query<ShowGrid>("rounds", "grid", "Shows which hospitals were in each of 40 rounds, and why the others were not.",
+        Query<ShowGrid>(
+            "rounds", "grid", "Shows which hospitals were in each of 40 rounds, and why the others were not.",
             "rounds grid --job breast-tumour",
             [new("round", "N", "The last round to show. Default: the newest.", ArgumentKind.Number), Job],
             RoundGrid.AnswerAsync).For(Everybody),
