@@ -14,7 +14,8 @@ public sealed partial class ConsoleClient : IDisposable
     {
         _link = link;
         _http = new HttpClient(
-            new SocketsHttpHandler { CookieContainer = Cookies }) { BaseAddress = new Uri(link, "..") };
+            new SocketsHttpHandler { CookieContainer = Cookies })
+        { BaseAddress = new Uri(link, "..") };
     }
 
     public CookieContainer Cookies { get; } = new();

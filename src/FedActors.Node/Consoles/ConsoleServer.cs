@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Security.Claims;
 using FedActors.Core.Faults;
 using FedActors.Reports;

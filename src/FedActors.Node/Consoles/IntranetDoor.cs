@@ -104,7 +104,8 @@ internal sealed class IntranetDoor : ConsoleDoor
             throw Refuse("Your provider does not list you among this hospital's data officers.");
         var subject = person.FindFirstValue("sub")!;
         var name = NameClaims.Select(person.FindFirstValue).FirstOrDefault(text => !string.IsNullOrWhiteSpace(text));
-        var officer = PeerText.Safe(name is null ? subject : $"{string.Concat(name.EnumerateRunes().Take(LongestName))} ({subject})");
+        var shortName = string.Concat((name ?? "").EnumerateRunes().Take(LongestName));
+        var officer = PeerText.Safe(name is null ? subject : $"{shortName} ({subject})");
         ticket.Principal = new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, officer)], "oidc"));
         return Task.CompletedTask;
     }

@@ -29,7 +29,7 @@ internal sealed class Webhook(
             var failure = await TryTellAsync(http, stoppingToken);
             if (failure is not null && failure != _failure)
                 log.LogWarning("{Fault}", new Fault(FaultNumber.WebhookFailed,
-                    $"The webhook did not accept a message: {failure}.", "node.webhook",
+                    $"The webhook has got no message: {failure}.", "node.webhook",
                     "The node tries again each minute."));
             _failure = failure;
             await Task.Delay(failure is null ? Pause : PauseAfterFailure, clock, stoppingToken);
@@ -75,8 +75,15 @@ internal sealed class Webhook(
     // Slack, Mattermost and Rocket.Chat show the key text.
     private StringContent Describe(Need need)
     {
-        var message = new { Text = $"FedActors at {identity.Name}: "
-            + $"{need.Text}", Site = identity.Name, need.Kind, need.Name, need.Since };
+        var message = new
+        {
+            Text = $"FedActors at {identity.Name}: "
+            + $"{need.Text}",
+            Site = identity.Name,
+            need.Kind,
+            need.Name,
+            need.Since
+        };
         return new StringContent(
             JsonSerializer.Serialize(message, JsonSerializerOptions.Web), null, "application/json");
     }

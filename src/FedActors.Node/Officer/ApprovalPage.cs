@@ -180,7 +180,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return $"  It sends at most {job.Limits.MostRounds:#,0} rounds of: {string.Join("; ", job.Limits.Sums)}.";
         yield return job.HasNoise
             ? $"  With noise ({EnumText.Of(plan.Privacy.Mode)}): {job.Cost}."
-            : $"  Without noise. Its result hides counts below {plan.MinimumCount}, but rates and curves can imply them.";
+            : $"  Without noise. Its result hides counts below {plan.MinimumCount}, "
+                + "but rates and curves can imply them.";
         if (plan.StartFrom is { } earlier)
             yield return $"  It starts from the model of job {earlier}. Its own noise does not protect that model.";
         if (plan.Privacy.Declared)

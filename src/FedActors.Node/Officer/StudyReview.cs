@@ -41,7 +41,8 @@ public sealed record StudyReview(
     public bool IsWaiting(JobEntry job) => Verdict == Verdict.Approved
         && new Amendment(Reader, Study, job).NeedsDecision && !Reader.IsPlanned(Study.Signed, Read(job));
 
-    /// <summary>Changes with each decision and each warning. An approval counts only for the stamp that its officer saw.
+    /// <summary>Changes with each decision and each warning.
+    /// An approval counts only for the stamp that its officer saw.
     /// </summary>
     /// <param name="job">The job to decide about; null for the study.</param>
     public string Stamp(JobEntry? job = null)

@@ -40,7 +40,8 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         var job = SmallFederation.JobText(
             "noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
         _scheduler.Tell(study.Sign(job), TestActor);
-        // The scheduler writes the job before it asks the hospitals and sets its timer. Only a reply waits for that write.
+        // The scheduler writes the job before it asks the hospitals and sets its timer.
+        // Only a reply waits for that write.
         await _scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
         await Received(approving);
         await _scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));

@@ -133,7 +133,8 @@ public sealed class ConsoleTests : StudyFixture
         Decide("paris", "approve trial");
         Decide("paris", "withdraw trial");
 
-        Assert.That((await officer.ApproveAsync(old, "studies/trial/approve")).Html, Does.Contain("Nothing was changed."));
+        Assert.That(
+            (await officer.ApproveAsync(old, "studies/trial/approve")).Html, Does.Contain("Nothing was changed."));
         Assert.That(ListAnswers, Is.EqualTo("pending pending withdrawn").After(60_000, 50));
 
         await officer.ApproveAsync(await officer.GetAsync("studies/trial/approval"), "studies/trial/approve");
