@@ -125,7 +125,7 @@ public sealed class DisclosureTests : IDisposable
     {
         _hospitals.X = "range // 200";
         var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, "
-            + "rounds = 8 }}";
+            + "rounds = 8 }";
 
         var result = await _hospitals.RunAsync(job);
         var simulated = await SimulationRun.RunAsync(_hospitals.WriteJob(job), new Silence(), default);
@@ -258,7 +258,7 @@ public sealed class DisclosureTests : IDisposable
     {
         _hospitals.X = "(range % 5 < 4 OR range = 4)::int";
         const string Job = $"{Train}, inputs = [age], where = \"x == 1\", evaluation {{ every = 1, "
-            + "minimum-patients = 1 }}";
+            + "minimum-patients = 1 }";
 
         var result = await _hospitals.RunAsync(Job);
 

@@ -23,7 +23,7 @@ public sealed class ConsoleTests : StudyFixture
         await officer.FollowAsync("trial");
         await officer.SeeAsync(Hostile);
         Research($"job submit {In("long.conf")} --study trial");
-        await researcher.FollowAsync("trial.long");
+        await researcher.GotoAsync($"{new Uri(link, "../jobs/trial.long")}");
         await researcher.Locator("figure svg").First.WaitForAsync();
 
         await officer.ConfirmAsync("Withdraw", Hostile);
@@ -47,24 +47,29 @@ public sealed class ConsoleTests : StudyFixture
         await using var browser = await Chromium.StartAsync();
         var olga = Office.Enrol(Role.Operator, "olga");
         var audrey = Office.Enrol(Role.Auditor, "audrey");
-        await StartAsync();
+        await StartAsync("secure-sums-only = off");
         using var console = Serve(olga, out var link);
         var page = await browser.OpenAsync(link);
         var menu = await browser.InspectMenuAsync(page, "operator");
-        Propose("long", "training.rounds = 100000");
+        // This job goes on with two hospitals. So its rounds lack berlin, whenever the suspension arrives.
+        Propose("long", "training.rounds = 100000, secure-aggregation.enabled = off, cohort.minimum = 2");
         ApproveEverywhere();
         Research($"job submit {In("long.conf")} --study trial");
-        await page.FollowAsync("Jobs");
-        await page.FollowAsync("trial.long");
+        var job = $"{new Uri(link, "../jobs/trial.long")}";
+        await page.GotoAsync(job);
         await page.SeeAsync("rounds committed");
+        await page.FollowAsync("Members");
 
-        await Federation.StopAsync("paris");
+        await page.ConfirmAsync("Suspend", "Maintenance.");
 
-        await page.GetByLabel("Why paris is missing").Last.ClickAsync();
-        Assert.That(await page.InnerTextAsync("li:target"), Does.StartWith("paris, round"));
-        await browser.InspectAsync(page, "operator-job");
-        await page.ConfirmAsync("Abort", "Paris is away.");
+        await page.GotoAsync(job);
+        var cell = page.GetByLabel("Why berlin is missing").Last;
+        await cell.WaitForAsync();
+        await page.ConfirmAsync("Abort", "Berlin is away.");
         await page.GetByText("aborted", new() { Exact = true }).WaitForAsync();
+        await cell.ClickAsync();
+        Assert.That(await page.InnerTextAsync("li:target"), Does.StartWith("berlin, "));
+        await browser.InspectAsync(page, "operator-job");
         using var audit = Serve(audrey, out link);
         var auditor = await browser.OpenAsync(link);
         await auditor.FollowAsync("Who did what");

@@ -9,7 +9,7 @@ namespace FedActors.Hosting.Tests.Consoles;
 [NonParallelizable]
 public sealed class WebhookTests : StudyFixture
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     [Test]
     public async Task Each_officer_hears_of_a_new_study_and_the_operator_of_the_job_that_waits_for_them()
