@@ -42,7 +42,8 @@ internal sealed class HospitalConsole(
     public void MapPages(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/", ShowInbox);
-        routes.MapGet("/studies", (Visit visit) => visit.Show<StudiesPage>("Studies", Glance(visit).ListStudies()));
+        routes.MapGet("/studies", (Visit visit) =>
+            visit.Show<StudiesPage>("Studies", UseFirstFile(visit).ListStudies()));
         routes.MapGet("/releases", ShowReleases);
         routes.MapGet("/releases/all.csv", SendReleases);
         routes.MapGet("/datasets", ShowDatasetsAsync);
@@ -51,7 +52,7 @@ internal sealed class HospitalConsole(
         var study = routes.MapGroup("/studies/{study}");
         study.MapGet("", ShowStudy);
         study.MapGet("/approval", (Visit visit, string study) =>
-            visit.Show<ApprovalSheet>($"Study {study}", Open(visit).Review(study)));
+            visit.Show<ApprovalSheet>($"Study {study}", UseCurrentFile(visit).Review(study)));
         study.MapGet("/jobs/{job}", ShowJob);
         study.MapGet("/jobs/{job}/report", ShowReport);
         study.MapPost("/approve", Approve);
@@ -59,21 +60,22 @@ internal sealed class HospitalConsole(
         // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
         study.MapPost("/refuse", (Visit visit, string study) =>
         {
-            Glance(visit).Refuse(study, visit.ReadReason());
+            UseFirstFile(visit).Refuse(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
         study.MapPost("/jobs/{job}/approve", ApproveJob);
         study.MapPost("/jobs/{job}/refuse", (Visit visit, string study, string job) =>
         {
-            Glance(visit).DecideJob(study, job, isApproved: false, visit.ReadReason());
+            UseFirstFile(visit).DecideJob(study, job, isApproved: false, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
     }
 
-    private DataOfficer Glance(Visit visit) => new(started, visit.Person, clock);
+    // The node file as it was at the start. It cannot have a fault.
+    private DataOfficer UseFirstFile(Visit visit) => new(started, visit.Person, clock);
 
     // Datasets and opt-outs can change while the node runs.
-    private DataOfficer Open(Visit visit) => new(ReadNode(), visit.Person, clock);
+    private DataOfficer UseCurrentFile(Visit visit) => new(ReadNode(), visit.Person, clock);
 
     private NodePlan ReadNode()
     {
@@ -83,7 +85,7 @@ internal sealed class HospitalConsole(
 
     private IResult Approve(Visit visit, string study)
     {
-        var officer = Open(visit);
+        var officer = UseCurrentFile(visit);
         var review = officer.Review(study);
         // A colleague may have decided during the review's query.
         RequireSeen(visit, (review with { Study = officer.Glance(study).Study }).Stamp());
@@ -93,7 +95,7 @@ internal sealed class HospitalConsole(
 
     private IResult Renew(Visit visit, string study)
     {
-        var officer = Open(visit);
+        var officer = UseCurrentFile(visit);
         RequireSeen(visit, officer.Glance(study).Stamp());
         officer.Renew(study, AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
@@ -101,7 +103,7 @@ internal sealed class HospitalConsole(
 
     private IResult ApproveJob(Visit visit, string study, string job)
     {
-        var officer = Open(visit);
+        var officer = UseCurrentFile(visit);
         var review = officer.Glance(study);
         RequireSeen(visit, review.Stamp(review.Book.FindJob($"{study}.{job}")));
         officer.DecideJob(study, job, isApproved: true, reason: "");
@@ -122,11 +124,11 @@ internal sealed class HospitalConsole(
     {
         try
         {
-            return Open(visit).Glance(study);
+            return UseCurrentFile(visit).Glance(study);
         }
         catch (FaultException)
         {
-            return Glance(visit).Glance(study);
+            return UseFirstFile(visit).Glance(study);
         }
     }
 
@@ -141,7 +143,7 @@ internal sealed class HospitalConsole(
     };
 
     private IResult ShowInbox(Visit visit) =>
-        visit.Show<InboxPage>("Inbox", new InboxPage.Model(Glance(visit).ListStudies(), _results.Holds));
+        visit.Show<InboxPage>("Inbox", new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds));
 
     private IResult ShowStudy(Visit visit, string study) =>
         visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds));
@@ -160,8 +162,7 @@ internal sealed class HospitalConsole(
     private IResult ShowReport(Visit visit, string study, string job)
     {
         var known = hospital.Book.Read().FindJob($"{study}.{job}") ?? throw new FaultException(Visit.UnknownPage);
-        return visit.ShowReport(
-            _results.Find(known.Name) ?? throw new FaultException(Visit.UnknownPage));
+        return visit.ShowReport(_results.Find(known.Name) ?? throw new FaultException(Visit.UnknownPage));
     }
 
     private ReleaseListing ReadReleases(string? study, bool keepsEntries)
@@ -191,12 +192,13 @@ internal sealed class HospitalConsole(
             await loaded.Data.DisposeAsync();
             checks = loaded.Datasets;
         }
-        var model = new DatasetsPage.Model(node, checks, check, Open(visit).ListStudies());
-        return visit.Show<DatasetsPage>("Datasets", model);
+        var studies = new DataOfficer(node, visit.Person, clock).ListStudies();
+        return visit.Show<DatasetsPage>("Datasets", new DatasetsPage.Model(node, checks, check, studies));
     }
 
     private IResult ShowBudget(Visit visit) =>
-        visit.Show<BudgetPage>("Privacy budget", new BudgetPage.Model(hospital.Privacy, Glance(visit).ListStudies()));
+        visit.Show<BudgetPage>(
+            "Privacy budget", new BudgetPage.Model(hospital.Privacy, UseFirstFile(visit).ListStudies()));
 
     private async Task<IResult> ShowHealthAsync(Visit visit, bool doctor = false)
     {

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace FedActors.Monitoring;
 
 /// <summary>Posts one message for each <see cref="Need"/> to <c>node.webhook</c>. A file remembers what the receiver
-/// has accepted. So a restart repeats nothing, and loses nothing.</summary>
+/// has accepted. So a restart loses no message. A restarted hub may report a stuck job again.</summary>
 internal sealed class Webhook(
     NodePlan node, MemberIdentity identity, INeeds needs, TimeProvider clock, ILogger<Webhook> log) : BackgroundService
 {
@@ -18,20 +18,20 @@ internal sealed class Webhook(
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private readonly string _file = Path.Combine(node.Data, "webhook.told");
-    private string? _failure;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // A redirection could lead to an address without TLS.
         using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Patience };
+        string? lastFailure = null;
         while (true)
         {
             var failure = await TryTellAsync(http, stoppingToken);
-            if (failure is not null && failure != _failure)
+            if (failure is not null && failure != lastFailure)
                 log.LogWarning("{Fault}", new Fault(FaultNumber.WebhookFailed,
-                    $"The webhook has got no message: {failure}.", "node.webhook",
+                    $"The node cannot send to its webhook: {failure}.", "node.webhook",
                     "The node tries again each minute."));
-            _failure = failure;
+            lastFailure = failure;
             await Task.Delay(failure is null ? Pause : PauseAfterFailure, clock, stoppingToken);
         }
     }
@@ -77,12 +77,11 @@ internal sealed class Webhook(
     {
         var message = new
         {
-            Text = $"FedActors at {identity.Name}: "
-            + $"{need.Text}",
+            Text = $"FedActors at {identity.Name}: {need.Text}",
             Site = identity.Name,
             need.Kind,
             need.Name,
-            need.Since
+            need.Since,
         };
         return new StringContent(
             JsonSerializer.Serialize(message, JsonSerializerOptions.Web), null, "application/json");
