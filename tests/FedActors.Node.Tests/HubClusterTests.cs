@@ -160,7 +160,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             links[hub.Nodes.Count].Listen();
             hub.Nodes.Add(node);
             if (hub.Nodes.Count == 1)
-                await LogLine.Of(node.System, "is JOINING itself");
+                await NodeHistory.WaitFor(node, "is JOINING itself");
             else
                 await Leading(hub.Nodes[0]);
         }

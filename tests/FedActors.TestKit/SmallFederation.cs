@@ -291,8 +291,13 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>Starts a node as its program does.</summary>
-    public static Task<Node> StartNode(NodePlan plan, TimeProvider? clock = null) =>
-        Node.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind);
+    public static async Task<Node> StartNode(NodePlan plan, TimeProvider? clock = null)
+    {
+        var log = new NodeHistory();
+        var node = await Node.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind, log);
+        log.AttachTo(node);
+        return node;
+    }
 
     /// <summary>A hospital's patients, in the order of its file.</summary>
     public static (int X, string Y)[] Rows(string hospital) =>

@@ -38,7 +38,7 @@ public sealed class Node : IAsyncDisposable
     private ActorSystem? _system;
     private bool _hasFailed;
 
-    private Node(NodePlan plan, TimeProvider clock, TrainerKind trainers)
+    private Node(NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
     {
         _plan = plan;
         // Unlike the default builders, this one reads no appsettings.json and no environment variables.
@@ -47,6 +47,8 @@ public sealed class Node : IAsyncDisposable
             .ConfigureLogging(AddLog)
             .ConfigureServices(services => services.AddSingleton(plan).AddSingleton(clock).AddSingleton(trainers))
             .ConfigureServices(AddServices);
+        if (listener is not null)
+            builder.ConfigureLogging(logging => logging.AddProvider(listener));
         if ((plan.Hub?.Management ?? plan.Hospital?.Management) is { } management)
             ManagementEndpoint.AddTo(builder, management);
         _host = builder.Build();
@@ -95,10 +97,12 @@ public sealed class Node : IAsyncDisposable
     }
 
     /// <summary>Starts a node that runs until it is disposed.</summary>
+    /// <param name="listener">Also hears the log, from its first line on.</param>
     /// <exception cref="FaultException">The node would be insecure or could not work. Nothing runs.</exception>
-    public static async Task<Node> StartAsync(NodePlan plan, TimeProvider clock, TrainerKind trainers)
+    public static async Task<Node> StartAsync(
+        NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
     {
-        var node = new Node(plan, clock, trainers);
+        var node = new Node(plan, clock, trainers, listener);
         try
         {
             await node.StartHostAsync();

@@ -41,8 +41,7 @@ public sealed class ProxyTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await _federation.StartHubWith("small");
         // berlin has no login at first.
-        var berlin = (await _federation.StartHospital("berlin", Section())).System;
-        await LogLine.Of(berlin, "FA-7170");
+        await NodeHistory.WaitFor(await _federation.StartHospital("berlin", Section()), "FA-7170");
         await _federation.StopAsync("berlin");
 
         foreach (var hospital in SmallFederation.Hospitals)

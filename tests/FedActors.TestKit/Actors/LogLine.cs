@@ -17,7 +17,8 @@ internal static class LogLine
         Listen(system, said => lines.Enqueue(
             $"{said.Timestamp:HH:mm:ss.fff} {name}/{system.Name} {said.LogLevel()}: {said.Message} {said.Cause}"));
 
-    /// <summary>Completes when the system next logs a line that contains this text.</summary>
+    /// <summary>Completes when the system next logs a line that contains this text. Call it before the cause of
+    /// that line. For a line that the start of a node causes, use <see cref="NodeHistory"/>.</summary>
     public static Task Of(ActorSystem system, string text)
     {
         var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using FedActors.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.TestKit;
+
+/// <summary>
+/// The first log lines of a node. A test gets its node only after the start, when such a line may already be past.
+/// <see cref="LogLine.Of"/> would then wait in vain.
+/// </summary>
+internal sealed class NodeHistory : ILoggerProvider, ILogger
+{
+    private static readonly ConditionalWeakTable<Node, NodeHistory> Histories = [];
+
+    private readonly Channel<string> _lines = Channel.CreateBounded<string>(capacity: 1000);
+
+    /// <summary>Completes when the node has logged a line with this text, now or earlier. It uses up the lines before.
+    /// </summary>
+    public static async Task WaitFor(Node node, string text)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(120));
+        var lines = Histories.GetValue(node, _ => throw new ArgumentException("Use SmallFederation.StartNode."))._lines;
+        await lines.Reader.ReadAllAsync(patience.Token).FirstAsync(line => line.Contains(text, StringComparison.Ordinal));
+    }
+
+    public void AttachTo(Node node) => Histories.Add(node, this);
+
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => true;
+
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        _lines.Writer.TryWrite(formatter(state, exception));
+
+    public void Dispose()
+    {
+    }
+}
