@@ -21,7 +21,11 @@ internal sealed class NodeHistory : ILoggerProvider, ILogger
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(120));
         var lines = Histories.GetValue(node, _ => throw new ArgumentException("Use SmallFederation.StartNode."))._lines;
-        await lines.Reader.ReadAllAsync(patience.Token).FirstAsync(line => line.Contains(text, StringComparison.Ordinal));
+        await foreach (var line in lines.Reader.ReadAllAsync(patience.Token))
+        {
+            if (line.Contains(text, StringComparison.Ordinal))
+                return;
+        }
     }
 
     public void AttachTo(Node node) => Histories.Add(node, this);
