@@ -16,10 +16,12 @@ METADATA = f"""\
 Metadata-Version: 2.1
 Name: fedactors
 Version: {VERSION}
-Summary: A hospital's own training script joins a FedActors federation
+Summary: Runs FedActors jobs from a notebook, and joins a hospital's own training script to a federation
 License: Apache-2.0
 Requires-Python: >=3.9
 Requires-Dist: numpy
+Provides-Extra: tables
+Requires-Dist: pandas; extra == "tables"
 """
 FORM = "Wheel-Version: 1.0\nGenerator: fedactors\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 

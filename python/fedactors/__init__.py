@@ -11,6 +11,11 @@
         fa.send(from_torch(model.state_dict()), patients=812, loss=loss)
 
 Without a node, the same script does one round on its own. docs/trainers.md of FedActors is the guide.
+
+A researcher runs a job from a notebook, and gets tables for pandas (docs/analyses.md)::
+
+    fa.simulate("adjusted.conf").tables["terms"]
+    fa.run("adjusted.conf", study="stroke-trial").tables["terms"]
 """
 
 from __future__ import annotations
@@ -19,12 +24,14 @@ from operator import length_hint
 from typing import Any, Iterable, Iterator, Mapping, Optional, TypeVar
 
 from . import flower, safetensors, torch
+from ._jobs import JobError, JobWarning, Result, run, simulate
 from ._program import Program, Stopped
 from ._task import Task
 from ._version import VERSION as __version__
 
 __all__ = [
-    "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "safetensors", "send", "steps", "torch",
+    "JobError", "JobWarning", "Result", "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "run",
+    "safetensors", "send", "simulate", "steps", "torch",
 ]
 
 _program: Optional[Program] = None

@@ -17,24 +17,54 @@ public static class AnalysisCatalog
     /// <inheritdoc cref="AnalysisFactory"/>
     public static IAnalysis Create(JobPlan job)
     {
-        // No analysis can skip the count of its groups.
+        // Each analysis begins with the count of its groups: CountGroups or CountCohort.
+        if (job.HasOwnSettings)
+            return new Sequence(ListOwnParts(job));
         var groups = new CountGroups(job);
-        return new Sequence(groups, CreateNamed(job, groups.PlanIn));
+        if (job.Analysis == JobPlan.Train)
+            return new Sequence(ListTrainingParts(job, groups.PlanIn).Prepend(groups));
+        return new Sequence(groups, new DescribePatients(job, groups.PlanIn));
     }
 
-    private static Sequence CreateNamed(JobPlan job, Func<State, JobPlan> allowedIn) => job.Analysis switch
+    /// <exception cref="FaultException">The job names no known analysis.</exception>
+    public static void CheckName(JobPlan job)
     {
-        JobPlan.Train => new Sequence(ListTrainingParts(job, allowedIn)),
-        DescribePatients.Name => new Sequence(new DescribePatients(job, allowedIn)),
-        _ => throw new FaultException(new Fault(FaultNumber.UnknownName,
-            $"'{PeerText.Safe(job.Analysis)}' is not a known analysis.", "job.analysis", "Write train or describe.")),
-    };
+        string[] names = [JobPlan.Train, JobPlan.Describe, RegressionJob.Name, SurvivalJob.Name, ValidationJob.Name];
+        if (!names.Contains(job.Analysis))
+            throw new FaultException(new Fault(FaultNumber.UnknownName,
+                $"'{PeerText.Safe(job.Analysis)}' is not a known analysis.", "job.analysis",
+                $"Write one of: {string.Join(", ", names)}."));
+    }
+
+    private static IEnumerable<IAnalysis> ListOwnParts(JobPlan job)
+    {
+        CheckName(job);
+        if (job.Privacy.Mode != PrivacyMode.Off)
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                $"Differential privacy is not supported for the analysis {job.Analysis}: no proof covers its sums.",
+                "job.privacy.mode", "Set mode = off. With noise, only train and describe can run."));
+        if (job.Model.Kind != ModelKind.None && job.Analysis != ValidationJob.Name)
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                $"The analysis {job.Analysis} uses no finished model.", "job.model.from", "Set analysis = validate."));
+        return job.Analysis switch
+        {
+            RegressionJob.Name => ListRegressionParts(new RegressionJob(job)),
+            SurvivalJob.Name => new SurvivalJob(job).ListParts(),
+            _ => new ValidationJob(job).ListParts(),
+        };
+    }
+
+    private static IEnumerable<IAnalysis> ListRegressionParts(RegressionJob regression) =>
+        regression.Settings.LeavesOneHospitalOut
+            ? regression.ListParts().Concat(new LeaveOneHospitalOut(regression).ListParts())
+            : regression.ListParts();
 
     private static IEnumerable<IAnalysis> ListTrainingParts(JobPlan job, Func<State, JobPlan> allowedIn)
     {
         var inputs = new PrepareInputs(job, allowedIn);
         yield return inputs;
-        yield return new DescribeModel(inputs.PlanIn);
+        // With its inputs and its target, the model of the result can be applied.
+        yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.PlanIn(state)));
         if (job.IsExactFit)
             yield return new ExactFit(job, inputs.PlanIn);
         else

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations;
+using FedActors.Analyses;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 using FedActors.Data;
 using FedActors.Data.Programs;
 using static FedActors.Cli.CommandOptions;
@@ -46,10 +48,21 @@ internal static class ConfigCommands
         {
             var path = parsed.GetValue(file)!;
             var kind = ConfigFile.Check(path, ProgramFiles.DigestOf);
+            if (kind == "job")
+                CheckAnalysis(JobFile.Open(path, []).ReadOrThrow());
             terminal.Answer(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },
                 $"{path} is a valid {kind} file.");
         });
         return command;
+    }
+
+    // Only a dictionary says which columns a formula may use. A simulation drafts one later.
+    private static void CheckAnalysis(JobPlan job)
+    {
+        if (job is { HasOwnSettings: true, Dictionary.IsEmpty: false })
+            AnalysisCatalog.Create(job);
+        else
+            AnalysisCatalog.CheckName(job);
     }
 
     private static void Print(TextWriter output, IReadOnlyList<Finding> findings, bool isReady)

@@ -33,7 +33,7 @@ internal sealed class JobQuestion
         var needsTable = Preparation.Of(read.Model).TakesAllColumns && read.Dictionary.Any(entry => entry.IsPattern);
         if (faults.Count == 0 && !read.Dictionary.IsEmpty && !needsTable)
             read = DeclaredInputs.Bind(read, job);
-        if (faults.Count == 0 && read.Model.Kind == ModelKind.None)
+        if (faults.Count == 0 && read.IsSum)
             return (read, null);
         try
         {

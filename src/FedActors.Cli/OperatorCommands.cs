@@ -145,6 +145,8 @@ internal static class OperatorCommands
     {
         new ResultFolder(folder).ProtectSimulation();
         var result = await ExportAsync(node, job, folder, DataStory.None, terminal, cancel);
+        if (!isJson)
+            PaperText.PrintTables(terminal.Output, result);
         terminal.Notes(result.Warnings.Select(warning => $"{warning}"));
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
         terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");

@@ -61,8 +61,8 @@ internal static class PolicyCommands
                 .ToList();
             if (PolicyRules.CheckWeight(rules, plan) is { Refusal: not null } weight)
                 verdicts.Add(weight);
-            if (rules.Updates is { } limits && plan.Model.Kind == ModelKind.None && !plan.Dictionary.IsEmpty)
-                verdicts.Add(PolicyRules.CheckCells(limits, Analyses.AnalysisCatalog.Create(plan).Limits));
+            if (rules.Updates is { } limits && plan.IsSum && !plan.Dictionary.IsEmpty)
+                verdicts.Add(PolicyRules.CheckSize(limits, Analyses.AnalysisCatalog.Create(plan).Limits));
             var statistics = question.StatisticsBefore(parsed, parsed.GetValue(job)!);
             if (statistics is not null)
                 verdicts.AddRange(PolicyRules.Check(rules, statistics, null, size?.Hospitals)

@@ -4,14 +4,16 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Studies;
 using FedActors.Officer;
+using FedActors.Reports;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Cli;
 
 /// <summary>
 /// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then
-/// submits, watches and exports the job. An exact job waits for a killed node, so the rehearsal starts that node again.
+/// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node again.
 /// Any other failure of a node ends the rehearsal.
 /// </summary>
 internal sealed class Rehearsal : IAsyncDisposable
@@ -25,7 +27,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     // The program ends five seconds after Ctrl+C. The nodes must be gone by then.
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
 
-    private readonly RehearsedJob _job;
+    private readonly RehearsedStudy _study;
     private readonly string _folder;
     private readonly Terminal _terminal;
     private readonly LocalFederation _federation;
@@ -40,9 +42,9 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
     /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
-    public Rehearsal(RehearsedJob job, string folder, int port, Terminal terminal)
+    public Rehearsal(RehearsedStudy study, string folder, int port, Terminal terminal)
     {
-        _job = job;
+        _study = study;
         _folder = folder;
         _terminal = terminal;
         if (port == 0)
@@ -55,11 +57,11 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private string Endpoint => $"127.0.0.1:{_managementPort}";
 
-    private string JobFile => _federation.PathOf(Hub, "job.conf");
-
     private HubEndpoint Loopback => HubEndpoint.AtLoopback(Endpoint);
 
-    private IEnumerable<string> Sites => _job.Hospitals.Select(hospital => hospital.Site);
+    private IEnumerable<string> Sites => _study.Setup.Hospitals.Select(hospital => hospital.Site);
+
+    private bool IsExact => _study.Jobs.All(job => job.IsExact);
 
     /// <exception cref="FaultException">FA-8001: a node failed. FA-4003: the job failed.</exception>
     public async Task<RehearsalResult> RunAsync(CancellationToken cancel)
@@ -78,7 +80,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     /// <summary>Starts the nodes, and submits the job. All hospitals but one approve the study.</summary>
     /// <exception cref="FaultException">FA-8001: a node failed.</exception>
-    public async Task LeaveApprovalAsync(RehearsedStudy study, string site, CancellationToken cancel)
+    public async Task LeaveApprovalAsync(string site, CancellationToken cancel)
     {
         // The visitor finds the nodes' warnings in her console and in the report.
         _showsWarnings = false;
@@ -91,10 +93,9 @@ internal sealed class Rehearsal : IAsyncDisposable
             await StartNodesAsync(cancel);
             using var hub = await ConnectAsync(cancel);
             var researcher = new Researcher(hub, _terminal);
-            await ProposeAsync(study, hub, researcher, cancel);
-            await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(study, other, cancel)));
-            var request = await researcher.SignJobAsync(study.Name, JobFile, text: null, cancel);
-            await OperatorCommands.AnswerAsync(hub, request, cancel);
+            await ProposeAsync(hub, researcher, cancel);
+            await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancel)));
+            await SubmitJobsAsync(hub, researcher, cancel);
         }
     }
 
@@ -123,8 +124,8 @@ internal sealed class Rehearsal : IAsyncDisposable
               fedactors job list --node {Endpoint}
               fedactors console --identity {_federation.IdentityOf(LocalFederation.Researcher)}
               fedactors console --config {LocateNodeFile(Sites.First())}
-              fedactors study show {RehearsedJob.Study} --identity {_federation.IdentityOf(LocalFederation.Researcher)}
-              fedactors study show {RehearsedJob.Study} --config {LocateNodeFile(Sites.First())}
+              fedactors study show {_study.Name} --identity {_federation.IdentityOf(LocalFederation.Researcher)}
+              fedactors study show {_study.Name} --config {LocateNodeFile(Sites.First())}
               fedactors releases list --config {LocateNodeFile(Sites.First())}
               fedactors doctor --config {LocateNodeFile(Sites.First())}
             """);
@@ -150,41 +151,68 @@ internal sealed class Rehearsal : IAsyncDisposable
         await StartNodesAsync(cancel);
         using var hub = await ConnectAsync(cancel);
         var researcher = new Researcher(hub, _terminal);
-        var study = new RehearsedStudy(RehearsedJob.Study, $"A rehearsal of the job {_job.Plan.Name} on one machine.");
-        await ProposeAsync(study, hub, researcher, cancel);
+        await ProposeAsync(hub, researcher, cancel);
         foreach (var site in Sites)
-            await ApproveAsync(study, site, cancel);
+            await ApproveAsync(site, cancel);
+
         lock (_starting)
-            _restartsNodes = _job.IsExact;
-        Say($"All hospitals have approved the study. Submitting {JobFile}.");
-        var story = _job.Opened.Source.Story;
-        var result = await RepeatIfHubIsAwayAsync(async () =>
-        {
-            // A second submission of the same job changes nothing.
-            var request = await researcher.SignJobAsync(study.Name, JobFile, text: null, cancel);
-            var name = $"{(await OperatorCommands.AnswerAsync(hub, request, cancel))["job"]}";
-            await WatchAsync(hub, name, cancel);
-            return await OperatorCommands.ExportAsync(hub, name, _folder, story, _terminal, cancel);
-        }, cancel);
-        var warnings = result.Warnings.Select(warning => $"{warning}").Concat(_dropouts.Values);
+            _restartsNodes = IsExact;
+        Say($"All hospitals have approved the study. Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
+        var submitted = _terminal.Clock.GetTimestamp();
+        var results = await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancel), cancel);
+        if (_study.IsFromFile)
+            Say($"The jobs took {ResultText.Duration(_terminal.Clock.GetElapsedTime(submitted))}.");
+
+        var warnings = results.SelectMany(result => result.Warnings.Select(
+            warning => _study.IsFromFile ? $"{result.Job}: {warning}" : $"{warning}"));
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
-        return new RehearsalResult(_job.Plan.Name, [.. Sites], result.ModelSha256, [.. warnings],
-            _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint, [.. nodes])
+        var single = _study.IsFromFile ? null : results[0];
+        return new RehearsalResult(single?.Job ?? _study.Name, [.. Sites], single?.ModelSha256,
+            [.. warnings, .. _dropouts.Values], _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
+            [.. nodes])
         {
-            Tested = result.Metrics is null ? null : RoundReport.Evaluation(result),
+            Tested = single?.Metrics is null ? null : RoundReport.Evaluation(single),
         };
+    }
+
+    private string NameForProgress(RehearsedJob job) => _study.IsFromFile ? job.Plan.Name : LocateJobFile(job);
+
+    private string LocateJobFile(RehearsedJob job) => _federation.PathOf(Hub, _study.NameFile(job));
+
+    // A second submission of the same job changes nothing.
+    private async Task<List<string>> SubmitJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    {
+        var names = new List<string>();
+        foreach (var job in _study.Jobs)
+        {
+            var request = await researcher.SignJobAsync(_study.Name, LocateJobFile(job), text: null, cancel);
+            names.Add($"{(await OperatorCommands.AnswerAsync(hub, request, cancel))["job"]}");
+        }
+        return names;
+    }
+
+    private async Task<List<JobResult>> RunJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    {
+        var results = new List<JobResult>();
+        foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(hub, researcher, cancel)))
+        {
+            await WatchAsync(hub, name, cancel);
+            var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Plan.Name) : _folder;
+            results.Add(await OperatorCommands.ExportAsync(hub, name, folder, job.Opened.Source.Story, _terminal, cancel));
+        }
+        return results;
     }
 
     private async Task StartNodesAsync(CancellationToken cancel)
     {
-        Say($"Starting a hub and {_job.Hospitals.Length} hospitals. Their policies allow what a simulation allows.");
+        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies allow what a simulation allows.");
         _federation.Enrol([Hub, .. Sites]);
         _federation.Enrol(Core.Identity.Role.Researcher, LocalFederation.Researcher);
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
-        var files = _job.Hospitals.ToDictionary(
+        var files = _study.Setup.Hospitals.ToDictionary(
             hospital => hospital.Site,
-            hospital => new HospitalSetup(_job, hospital, _federation).Write(_terminal.Clock));
+            hospital => new HospitalSetup(_study.Setup, hospital, _federation).Write(_terminal.Clock));
         // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
         // A few nodes start at a time. Otherwise they would keep the hub from answering.
@@ -197,20 +225,20 @@ internal sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task ProposeAsync(
-        RehearsedStudy study, HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    private async Task ProposeAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
     {
         var file = _federation.PathOf(Hub, "study.conf");
-        await File.WriteAllTextAsync(JobFile, _job.Text, cancel);
-        await File.WriteAllTextAsync(file, _job.WriteStudy(study, "job.conf", _terminal.Clock.GetUtcNow()), cancel);
+        foreach (var job in _study.Jobs)
+            await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancel);
+        await File.WriteAllTextAsync(file, _study.Write(_terminal.Clock.GetUtcNow()), cancel);
         await OperatorCommands.AnswerAsync(hub, researcher.SignStudy(file), cancel);
     }
 
-    private async Task ApproveAsync(RehearsedStudy study, string site, CancellationToken cancel)
+    private async Task ApproveAsync(string site, CancellationToken cancel)
     {
         var officer = new DataOfficer(NodeFile.Read(LocateNodeFile(site)), "rehearsal", _terminal.Clock);
         await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
-        await Task.Run(() => officer.Approve(study.Name, RehearsedJob.UnplannedJobs), cancel);
+        await Task.Run(() => officer.Approve(_study.Name, RehearsedStudy.UnplannedJobs), cancel);
     }
 
     private NodeProcess Start(string site, string nodeFile, int restarts = 0)
@@ -300,11 +328,12 @@ internal sealed class Rehearsal : IAsyncDisposable
                 if ($"{stage}" != "done")
                     throw JobFailure(job, news);
             }
-            else if (news["phase"] is null && news["waiting"] is null && _shownRounds.Add(reply.Text))
+            else if (news["phase"] is null && news["waiting"] is null && _shownRounds.Add($"{job} {reply.Text}"))
             {
-                Say($"  {reply.Text}");
+                if (!_study.IsFromFile)
+                    Say($"  {reply.Text}");
                 // An exact job repeats the round with the missing hospital.
-                if (!_job.IsExact)
+                if (!IsExact)
                     NoteDropouts(job, news);
             }
         }

@@ -11,7 +11,11 @@ internal static class RehearseCommand
 {
     public static Command Create(Terminal terminal, Option<bool> json)
     {
-        var file = new Argument<string>("JOB.conf") { Description = "The job's HOCON file, as for a simulation." };
+        var file = new Argument<string>("JOB.conf")
+        {
+            Description = "A job file, as for a simulation. Or a study file: its jobs then run after one approval, and "
+                + "their results go to the folder results.",
+        };
         var data = DataFolder();
         var output = Optional<string?>("--out", "DIR",
             "The folder for the result and the nodes. An earlier rehearsal there is replaced. "
@@ -36,11 +40,12 @@ internal static class RehearseCommand
                 parsed.GetValue(file)!, parsed.GetValue(data), parsed.GetValue(output), overrides, Fresh: true);
             try
             {
-                var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
-                terminal.Notes(job.Notes);
-                var path = options.OutDirectory ?? Path.Combine("out", $"{job.Plan.Name}.rehearsal");
+                var study = RehearsedStudy.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
+                terminal.Notes(study.Jobs.SelectMany(job => job.Notes).Distinct());
+                var name = study.IsFromFile ? study.Name : study.Setup.Plan.Name;
+                var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
                 using var folder = RehearsalFolder.Open(path);
-                await using var rehearsal = new Rehearsal(job, path, parsed.GetValue(port), terminal);
+                await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal);
                 var result = await rehearsal.RunAsync(cancel);
                 terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
                 if (parsed.GetValue(keep))

@@ -6,7 +6,11 @@ using FedActors.Actors.Configuration;
 using FedActors.Analyses.Describe;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Reports.Papers;
 using FedActors.Simulation;
+using FedActors.Simulation.Results;
+using Spectre.Console;
 using static FedActors.Cli.CommandOptions;
 
 namespace FedActors.Cli;
@@ -33,8 +37,8 @@ internal static class SimulateCommand
             "Runs the job once for each value of a key, and prints one table. The option may be repeated.");
         var command = new CommandWithExample(
             "simulate",
-            "Trains a job on simulated hospitals. Compares the federated model with a model of each hospital alone and "
-                + "a model of all data pooled.",
+            "Runs a job on simulated hospitals. After a training, compares the federated model with a model of each "
+                + "hospital alone and a model of all data pooled.",
             "fedactors simulate samples/breast-tumour/job.conf --rounds 20 --set job.training.learning-rate=0.3")
         {
             job, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep,
@@ -54,7 +58,10 @@ internal static class SimulateCommand
             if (!study.IsSingleRun)
                 return (int)await study.RunAsync(options, one => RoundProgress.WatchAsync(
                     terminal, observer => simulate(one, observer, cancellation)), terminal, parsed.GetValue(json));
-            if (IsDescription(options))
+            var analysis = ReadAnalysis(options);
+            if (analysis is not (JobPlan.Train or JobPlan.Describe))
+                return await AnalyseAsync(options, terminal, parsed.GetValue(json), cancellation);
+            if (analysis == JobPlan.Describe)
             {
                 var patients = SimulatedJob.Describe(options, cancellation);
                 StatsCommand.Publish(patients, options.OutDirectory, terminal, parsed.GetValue(json));
@@ -93,9 +100,26 @@ internal static class SimulateCommand
         return faults.Count == 0 ? overrides.ToImmutable() : throw new FaultException(faults);
     }
 
-    private static bool IsDescription(SimulationOptions options) =>
-        File.Exists(options.JobFile)
-        && JobFile.Open(options.JobFile, options.Overrides).Analysis == DescribePatients.Name;
+    // The training reports a missing file, and a key that holds no text.
+    private static string ReadAnalysis(SimulationOptions options) =>
+        File.Exists(options.JobFile) && JobFile.Open(options.JobFile, options.Overrides).Analysis is [_, ..] name
+            ? name
+            : JobPlan.Train;
+
+    private static async Task<int> AnalyseAsync(
+        SimulationOptions options, Terminal terminal, bool isJson, CancellationToken cancel)
+    {
+        var (result, story, notes) = await SimulatedAnalysis.RunAsync(options, cancel);
+        var folder = new ResultFolder(options.OutDirectory ?? Path.Combine("out", result.Job));
+        var report = folder.WritePaper(new PaperView(result, story));
+        terminal.Answer(isJson, JsonSerializer.SerializeToNode(result, ResultJson.Indented)!, () =>
+        {
+            PaperText.Print(terminal.Output, result);
+            terminal.Output.WriteLine($"Report: {report}");
+        });
+        terminal.Notes(notes.Concat(result.Warnings.Select(warning => $"{warning}")));
+        return (int)ExitCode.Done;
+    }
 
     /// <summary>The content of summary.json, followed by facts about this call.</summary>
     private static string Document(RunOutcome outcome)

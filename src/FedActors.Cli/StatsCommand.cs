@@ -69,6 +69,10 @@ internal static class StatsCommand
         var read = JobFile.Open(file, []);
         var plan = read.ReadOrThrow();
         var text = JobSubmission.ReadText(file);
+        if (plan.HasOwnSettings)
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                "Hospitals describe only the inputs that a job lists, and this job has a formula.", $"{file}: job.analysis",
+                "Write a job with analysis = describe and inputs = [...], and run it with 'fedactors job run'."));
         // A job that describes patients stays as it is, because its study may have planned it.
         if (plan.Analysis != DescribePatients.Name)
         {
@@ -125,12 +129,14 @@ internal static class StatsCommand
         }
         if (!statistics.Columns.IsEmpty)
             console.Write(table);
+        if (patients.Result.Tests is not null)
+            console.WriteLine("The report and table-1.csv have the full Table 1, with tests and standardised differences.");
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{ResultText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
         Lines(patients.HiddenSurvival, statistics.Columns.IsEmpty ? "" : patients.SeveralRecords, patients.Noise);
         if (!statistics.Columns.IsEmpty)
-            Lines("Medians, quartiles and survival are estimated from counts in narrow ranges.",
+            Lines("Quartiles and survival come from counts in narrow ranges. The report says how exact they are.",
                 $"A dash hides a number that tells of fewer than {patients.Minimum} patients.");
         console.WriteLine();
         console.WriteLine($"Report: {page}");

@@ -60,12 +60,12 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             throw new FaultException(missing with { Where = "job.where" });
         var own = snapshot.HoldOut(job.Evaluation.HeldOut).Select(filter.Apply, snapshot.Table.Keep(columns));
         var tables = new TabularTrainer(own.Train, own.Test, log, snapshot.Source.Query);
-        var trainer = trainers.Open(job, tables, () => new PatientFolder(own.Train, own.Test, snapshot.Source));
+        var trainer = trainers.Open(job, tables, () => PatientFolder.Create(job, own.Train, own.Test, snapshot.Source));
         return new JobPatients(own.Train, own.Test, trainer)
         {
             Excluded = own.Excluded,
             WantsAdvice = true,
-            OnTested = (plan, weights, rows) => KeepTest(plan, weights, rows, isHeldOut: own.Test.Count > 0),
+            OnTested = (plan, weights, rows) => KeepTest(plan, weights, rows, isHeldOut: job.IsSum || own.Test.Count > 0),
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Core.Studies;
+using FedActors.Reports.Papers;
 
 namespace FedActors.Reports;
 
@@ -13,8 +14,13 @@ public static class CsvTables
             yield return TabulateTerms(result);
         foreach (var table in result.Tables)
             yield return table;
-        foreach (var (name, columns, points) in result.Curves)
-            yield return new ResultTable(name, columns, [.. points.Select(point => new ResultRow([], point))]);
+        if (result.Tests is { } tests)
+            yield return new ResultTable("tests", ["name", "statistic", "df", "residualDf", "p"], [.. tests.Select(ToRow)]);
+        foreach (var curves in result.Curves.GroupBy(curve => curve.Name))
+            yield return TabulateCurves([.. curves]);
+        // A manuscript needs these two as they are printed. The other printed tables only round those above.
+        foreach (var table in PaperTables.List(result).Where(table => table.Name is "table-1" or "estimates"))
+            yield return table.ToResultTable();
     }
 
     /// <summary>The name of a table's file. The name comes from a hub, so it may not lead to another folder.</summary>
@@ -32,9 +38,19 @@ public static class CsvTables
         return string.Concat(lines.Select(cells => string.Join(',', cells) + "\n"));
     }
 
+    private static ResultRow ToRow(ResultTest test) => new([test.Name], Fill(test.Statistic, test.Df, test.ResidualDf, test.P));
+
+    private static ResultTable TabulateCurves(ResultCurve[] curves)
+    {
+        var (name, columns, _) = curves[0];
+        var rows = curves.SelectMany(curve => curve.Points.Select(point => new ResultRow(curve.Group is null ? [] : [curve.Group], point)));
+        return new ResultTable(name, curves[0].Group is null ? columns : ["group", .. columns], [.. rows]);
+    }
+
     private static ResultTable TabulateTerms(JobResult result)
     {
-        var hasRatios = (string?)result.Model?["kind"] is "logistic-regression" or "softmax" or "cox";
+        var hasRatios = result.Ratio is not null
+            || (string?)result.Model?["kind"] is "logistic-regression" or "softmax" or "cox";
         ImmutableArray<string> columns = ["name", "estimate", "standardError", "low", "high", "p"];
         if (hasRatios)
             columns = [.. columns, "ratio", "ratioLow", "ratioHigh"];

@@ -5,6 +5,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Consoles;
+using FedActors.Reports.Papers;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,11 +17,25 @@ public static class Pages
 {
     internal static MarkupString Style { get; } = new(ReadResource("report.css"));
 
+    private static string FigureStyle => field ??= ReadResource("figure.css");
+
     /// <summary>The report of a job with a model.</summary>
     public static string Render(ModelView view) => Render<ModelReport>(view);
 
     /// <summary>The report of the analysis <c>describe</c>.</summary>
     public static string Render(DescribedPatients view) => Render<PatientsReport>(view);
+
+    /// <summary>The report of an analysis with a formula or a prediction.</summary>
+    public static string Render(PaperView view) => Render<PaperReport>(view);
+
+    /// <summary>A figure as a file of SVG. Its colours are plain, because drawing programs know no CSS variables.
+    /// </summary>
+    public static string Render(Figure figure)
+    {
+        var picture = Render<Drawing>(figure).Trim();
+        var start = picture.IndexOf('>', StringComparison.Ordinal);
+        return $"{picture[..start]} xmlns=\"http://www.w3.org/2000/svg\"><style>{FigureStyle}</style>{picture[(start + 1)..]}\n";
+    }
 
     /// <summary>A hospital's page about its own images.</summary>
     public static string Render(OwnImages view) => Render<ImagesReport>(view);
@@ -34,9 +49,12 @@ public static class Pages
     });
 
     /// <summary>The report of a federation's result.</summary>
-    public static string Render(JobResult result) => result.Model is null
-        ? Render(new DescribedPatients(result, DataStory.None, IsSimulation: false))
-        : Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None));
+    public static string Render(JobResult result) => result.Analysis switch
+    {
+        JobPlan.Train => Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None)),
+        JobPlan.Describe => Render(new DescribedPatients(result, DataStory.None, IsSimulation: false)),
+        _ => Render(new PaperView(result, DataStory.None)),
+    };
 
     /// <summary>A page of a console.</summary>
     public static string Render(Frame frame) => Render<Shell>(frame);

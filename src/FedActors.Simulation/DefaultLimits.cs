@@ -18,10 +18,14 @@ internal static class DefaultLimits
         if (job.MinimumCount < limits.MinimumCount)
             notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses "
                 + $"less than {limits.MinimumCount} ({FaultNumber.CountBelowPolicy.Code()}).");
-        var cells = PolicyRules.CheckCells(limits, AnalysisCatalog.Create(job).Limits);
+        var analysis = AnalysisCatalog.Create(job).Limits;
+        if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
+            notes.Add($"The job has patients-per-coefficient = {analysis.PatientsPerCoefficient}. A hospital with the "
+                + $"default policy refuses less than {limits.PatientsPerCoefficient}.");
+        var cells = PolicyRules.CheckSize(limits, analysis with { PatientsPerCoefficient = null });
         if (cells.Refusal is not null)
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
                 $"The job publishes {cells.Asked}. A hospital with the default policy allows {cells.Allowed}.",
-                $"{file}: job.inputs", "List fewer inputs, or leave out categories with many values."));
+                $"{file}: job.inputs", "List fewer inputs or times, or leave out categories with many values."));
     }
 }

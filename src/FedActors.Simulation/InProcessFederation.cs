@@ -70,12 +70,12 @@ public sealed class InProcessFederation : IAsyncDisposable
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public static async Task<JobProtocol.JobFinished> AnalyseAsync(
         JobPlan plan, AnalysisFactory analyses, IReadOnlyDictionary<HospitalId, IHospitalData> hospitals,
-        SimulatedPrivacy? privacy = null, CancellationToken cancel = default)
+        SimulatedPrivacy? privacy = null, GlobalModel? start = null, CancellationToken cancel = default)
     {
         JobProtocol.JobFinished? finished = null;
         await using var federation = Start(plan, analyses, hospitals, SimulationStorage.InMemory, null, privacy);
         await federation.RunAsync(plan, PlanHash.Of(plan), [.. hospitals.Keys],
-            message => finished = message as JobProtocol.JobFinished, cancel);
+            message => finished = message as JobProtocol.JobFinished, cancel, start);
         return finished!;
     }
 

@@ -1,3 +1,4 @@
+using FedActors.Analyses;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
@@ -33,7 +34,9 @@ internal sealed class SimulatedColumns
             RequireUsable(name, table);
         var dictionary = IsDrafted ? Draft(table) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
-        _named.UnionWith(RowFilter.Parse(job.Where, _dictionary.Find).Columns);
+        _named.UnionWith(RowFilter.Parse(job.Where, _dictionary).Columns);
+        if (job.HasOwnSettings)
+            _named.UnionWith(AnalysisCatalog.Create(job with { Dictionary = _dictionary.Entries }).Limits.Columns);
         var check = new DictionaryCheck(table, source);
         if (IsDrafted)
             dictionary = new DataDictionary(dictionary.Entries.Where(one => IsWanted(one.Name) || check.Passes(one)));
@@ -84,7 +87,7 @@ internal sealed class SimulatedColumns
         return draft;
     }
 
-    private bool IsWanted(string column) => _named.Contains(column) || _wanted.TakesAllColumns;
+    private bool IsWanted(string column) => _named.Contains(column) || _wanted.TakesAllColumns && !_job.HasOwnSettings;
 
     // A program gets the files of each such column, for example images and their masks.
     private Table DeclareFiles(Table table, PatientSource source)

@@ -33,7 +33,6 @@ public sealed record SimulatedJob(
     JobPlan Plan, PatientSource Source, Cohort Cohort, FederatedData Data, ImmutableArray<string> Notes)
 {
     private const int MostDifferences = 5;
-    private const int MostMasked = 32;
 
     /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
     public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(one => one.Hospital)];
@@ -99,9 +98,10 @@ public sealed record SimulatedJob(
         var (plan, source, cohort, _, earlier, program) = opened;
         var notes = opened.Notes.ToList();
         var (preparation, said, path) = (Preparation.Of(plan.Model), plan.Patients, options.JobFile);
-        if (plan.Model.Kind == ModelKind.None)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether, "A statistics job trains no model.",
-                $"{path}: job.analysis", $"Run 'fedactors stats {path}', or remove the key."));
+        if (plan.IsSum)
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                $"The analysis {PeerText.Safe(plan.Analysis)} trains no model.", $"{path}: job.analysis",
+                $"Run 'fedactors simulate {path}' without --folds, --repeat and --sweep, or remove the key."));
         var isDecided = plan.Model.IsDecided;
         DefaultLimits.Check(plan, path, notes);
         var submitted = isDecided ? plan.With(preparation) : plan;
@@ -216,6 +216,7 @@ public sealed record SimulatedJob(
     public static DescribedPatients Describe(SimulationOptions options, CancellationToken cancel)
     {
         var (plan, source, cohort, firstNotes, _, _) = Open(options, isStatistics: true, cancel);
+        plan = DescribePatients.PlanColumns(plan, AnalysisCatalog.Create(plan).Limits, options.JobFile);
         var notes = firstNotes.ToList();
         if (plan.Privacy.Mode != PrivacyMode.Off)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
@@ -229,15 +230,7 @@ public sealed record SimulatedJob(
             Start = null,
         };
         DefaultLimits.Check(counting, options.JobFile, notes);
-        // The totals are the same without masks. Two hospitals are too few for masks, and hundreds take minutes.
-        var hospitals = cohort.Hospitals.Length;
-        if (hospitals < RoundCode.LeastCohort(counting, hospitals) || hospitals > MostMasked)
-            counting = counting with
-            {
-                Cohort = counting.Cohort with { Minimum = 1 },
-                SecureAggregation = counting.SecureAggregation with { Enabled = false },
-            };
-        var result = Analyse(counting, AnalysisCatalog.Create, cohort).Result;
+        var result = Analyse(SimulatedAnalysis.SimplifyMasks(counting, cohort), AnalysisCatalog.Create, cohort).Result;
         notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
         var described = PublishedStatistics.Read(result);
         // On real nodes, each hospital finds these differences in its own log.

@@ -21,8 +21,8 @@ public static class DirectFederation
         {
             var question = ((SumStep)step).Question;
             var totals = new long[question.Length];
-            foreach (var hospital in hospitals)
-                await AddAsync(hospital, question, totals);
+            foreach (var (hospital, name) in hospitals.Zip(cohort))
+                await AddAsync(hospital, question.For(name), totals);
             var sum = new DecodedSum([0], cohort.Length, cohort.Length, Counts: [.. totals]);
             state = run.Fold(run.PlanRound(state, cohort), sum);
         }

@@ -44,7 +44,7 @@ public static class FederationJob
             plan = plan.With(preparation);
             faults.AddRange(ExternalFaults(plan, path));
         }
-        else if (plan.Model.Kind != ModelKind.None && preparation.IsDecided)
+        else if (!plan.IsSum && preparation.IsDecided)
         {
             plan = plan.With(preparation);
             faults.AddRange(ModelRules.Faults(plan, path));

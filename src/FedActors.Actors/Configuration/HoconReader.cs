@@ -248,10 +248,15 @@ public sealed class HoconReader
     }
 
     /// <summary>The whole section as a tree of texts, for <see cref="HoconWriter"/>.</summary>
-    public JsonObject ToTree()
+    public JsonObject ToTree() => ToTree(_values.Keys);
+
+    /// <summary>The keys that nobody has read, as a tree of texts. They count as read from now on.</summary>
+    public JsonObject TakeRest(IEnumerable<string> except) => ToTree([.. _values.Keys.Except(_asked).Except(except)]);
+
+    private JsonObject ToTree(IEnumerable<string> keys)
     {
         var tree = new JsonObject();
-        foreach (var key in _values.Keys.Where(key => Has(key) || _values[key].IsObject()))
+        foreach (var key in keys.Where(key => Has(key) || _values[key].IsObject()))
         {
             if (_values[key].IsObject())
                 tree[key] = Section(key).ToTree();

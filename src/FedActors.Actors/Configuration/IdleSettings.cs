@@ -26,14 +26,22 @@ public static class IdleSettings
     {
         if (plan.Analysis == JobPlan.Train)
             return [.. ListForAlgorithm(plan), .. ListForModel(plan), .. ListForPrivacy(plan.Privacy)];
-        var withoutModel = new Rule(true, $"the analysis {plan.Analysis} trains no model", "set analysis = train",
-            "model", "training", "start-from", "cohort.fraction", "cohort.minimum-sample-share",
-            "secure-aggregation.range", "secure-aggregation.ring-bits", "evaluation.every", "evaluation.metric",
-            "evaluation.by-hospitals", "evaluation.keep", "evaluation.patience", "evaluation.threshold",
-            "evaluation.specificity", "evaluation.horizon", "evaluation.held-out", "evaluation.minimum-patients");
+        var reason = $"the analysis {plan.Analysis} trains no model";
+        var withoutTraining = new Rule(true, reason, "set analysis = train",
+            "training", "start-from", "cohort.fraction", "cohort.minimum-sample-share", "secure-aggregation.range",
+            "secure-aggregation.ring-bits", "evaluation.every", "evaluation.metric", "evaluation.by-hospitals",
+            "evaluation.keep", "evaluation.patience", "evaluation.horizon", "evaluation.held-out");
+        // Only the keys of a program say something that a finished model does not know.
+        var modelKeys = PlanFields.Of(typeof(ModelPlan)).Select(field => $"model.{field.Key}").Append("model.start");
+        var withoutModel = new Rule(true, reason, "set analysis = train",
+            plan.HasOwnSettings ? [.. modelKeys.Except(["model.sha256"])] : ["model"]);
+        var withoutProgram = new Rule(!plan.Model.IsUnknownProgram, reason, "set analysis = train",
+            "model.sha256", "model.settings", "evaluation.minimum-patients");
+        var withoutTest = new Rule(plan.Analysis != "validate", reason, "set analysis = validate",
+            "evaluation.threshold", "evaluation.specificity");
         var uncapped = new Rule(plan.Privacy.Mode == PrivacyMode.Off, "exact sums cap no hospital",
             "set analysis = train", "secure-aggregation.weight-cap");
-        return [withoutModel, uncapped, .. ListForPrivacy(plan.Privacy)];
+        return [withoutTraining, withoutModel, withoutProgram, withoutTest, uncapped, .. ListForPrivacy(plan.Privacy)];
     }
 
     private static IEnumerable<Rule> ListForAlgorithm(JobPlan plan)

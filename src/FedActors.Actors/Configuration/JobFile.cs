@@ -96,6 +96,9 @@ public sealed class JobFile
 
     private static Config ChooseDefaults(Config given, string kind)
     {
+        // A finished model may be that of a program, which can need hours.
+        if (given.HasPath($"job.model.{FinishedModel.Key}"))
+            return DefaultsOf(Names.Of(ModelKind.External));
         if (IsExactFit(given))
             return ListExactDefaults();
         var isBuiltIn = TextAt(given, "job.model.kind") != Names.Of(ModelKind.External);
@@ -163,6 +166,10 @@ public sealed class JobFile
     /// <summary>The weights that a program's job starts from; null if the job names no file with weights. Known after
     /// <see cref="Read"/>.</summary>
     public StartWeights? Start { get; private set; }
+
+    /// <summary>What <c>model.from</c> names; null if the job has no such key. Known after <see cref="Read"/>.
+    /// </summary>
+    public FinishedModel? Finished { get; private set; }
 
     /// <summary>The program that trains in a simulation; null if the job describes none.</summary>
     public TrainerProgram? ReadTrainer(string name, List<Fault> faults) => _config.HasPath("job.data.trainer")
@@ -277,15 +284,37 @@ public sealed class JobFile
             Evaluation = EvaluationSection.Read(job.Section("evaluation")),
         };
         CheckName(job, plan.Name);
-        var noModel = new ModelPlan(ModelKind.None, []);
+        var noModel = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing };
         plan = plan.ForSum(length: 0) with
         {
-            Model = InputSection.Read(job, noModel).In(noModel) with { Outcome = OutcomeKind.Nothing },
+            Model = plan.HasOwnSettings ? noModel : InputSection.Read(job, noModel).In(noModel),
             Privacy = PrivacySection.Read(job.Section("privacy")),
             StartFrom = null,
         };
+        if (plan.HasOwnSettings)
+            plan = ReadOwnSettings(job, plan);
         Finish(job, plan, faults);
         return plan;
+    }
+
+    // The analysis checks its own keys. It holds nobody out.
+    private JobPlan ReadOwnSettings(HoconReader job, JobPlan plan)
+    {
+        var settings = job.TakeRest(except: Sections);
+        plan = plan with { Evaluation = plan.Evaluation with { HeldOut = 0 } };
+        var model = job.Section("model");
+        if (model.Has(FinishedModel.Key))
+        {
+            Finished = FinishedModel.Read(model, MayOpenFiles);
+            Start = Finished.Weights;
+            plan = Finished.AddTo(plan, model, settings);
+        }
+        return plan with { Settings = Sort(settings)!.ToJsonString() };
+
+        static JsonNode? Sort(JsonNode? node) => node is not JsonObject section
+            ? node?.DeepClone()
+            : new JsonObject(section.OrderBy(pair => pair.Key, StringComparer.Ordinal)
+                .Select(pair => KeyValuePair.Create(pair.Key, Sort(pair.Value))));
     }
 
     private void Finish(HoconReader job, JobPlan plan, List<Fault> faults)
@@ -373,6 +402,9 @@ public sealed class JobFile
         // Without the key hidden, a network has one hidden layer. hidden = [] makes a linear model.
         if (kind == ModelKind.Mlp && !reader.Has("hidden"))
             plan = plan with { Hidden = [16] };
+        if (reader.Keys.Contains(FinishedModel.Key) && reader.Has(FinishedModel.Key))
+            reader.Report(FaultNumber.NotAllowedTogether, "Only a validation reads a finished model.", FinishedModel.Key,
+                "Set analysis = validate. To train a model further, write start-from.");
         if (kind == ModelKind.External)
             plan = plan with { Settings = ProgramSettingsSection.Read(reader.Section("settings")) };
         Digest? start = null;

@@ -36,6 +36,8 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
         text = IncludeDictionary(text, path);
         var (file, faults) = (JobFile.Of(text, path, []), new List<Fault>());
         var plan = file.Read(faults);
+        if (file.Finished is { } finished)
+            return Include(finished, file, plan, versionOf);
         // The hub reports the faults of the job. Here, only the files matter.
         if (file.Start is not { } start)
             return faults.Count > 0 && plan.Model.Kind == ModelKind.External
@@ -59,6 +61,19 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
             }
 
             """, start.Model);
+    }
+
+    private static JobSubmission Include(
+        FinishedModel finished, JobFile file, JobPlan plan, Func<TrainerProgram, Digest> versionOf)
+    {
+        var faults = new List<Fault>();
+        var program = file.ReadTrainer(plan.Model.Trainer, faults);
+        if (faults.Count > 0)
+            throw new FaultException(faults);
+        var text = $"{file.WriteWithoutData()}\n# Added at submission.\n{finished.WriteLine()}\n";
+        if (program is not null && plan.Model is { IsUnknownProgram: true, Program: "" })
+            text += $"job.model.sha256 = \"{versionOf(program)}\"\n";
+        return new JobSubmission(text, finished.Weights?.Model);
     }
 
     /// <summary>The text with the content of the dictionary that it names.</summary>

@@ -89,6 +89,7 @@ public static class PolicyFile
     {
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
+        PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
     };
 
     private static ImmutableArray<T> Listed<T>(HoconReader reader, string key, Func<T, bool> isAllowed)

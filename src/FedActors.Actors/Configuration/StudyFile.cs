@@ -32,7 +32,7 @@ public static class StudyFile
             ReadHospitals(study),
             study.Filled("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
             ReadList(study, "columns"), Jobs: [], ReadBudget(study));
-        var files = study.Texts("jobs").Select(file => Path.Combine(study.Folder, file)).ToList();
+        var files = ListJobFiles(study);
         study.Done();
         if (faults.Count > 0)
             throw new FaultException(faults);
@@ -41,6 +41,19 @@ public static class StudyFile
         string ReadJob(string file) =>
             JobSubmission.Of(JobSubmission.ReadText(file), file, versionOf).Reading(plan.Dataset, file).Text;
     }
+
+    /// <summary>The paths of a study's planned jobs; null if the file is no study file.</summary>
+    /// <exception cref="FaultException">The file cannot be read, or is not HOCON.</exception>
+    public static IReadOnlyList<string>? ListJobFiles(string path)
+    {
+        if (!File.Exists(path))
+            return null;
+        var config = JobFile.Parse(JobSubmission.ReadText(path), path);
+        return config.HasPath(Key) ? ListJobFiles(HoconReader.Of(config, Key, path, [])) : null;
+    }
+
+    private static List<string> ListJobFiles(HoconReader study) =>
+        [.. study.Texts("jobs").Select(file => Path.Combine(study.Folder, file))];
 
     private static ImmutableArray<string> ReadList(HoconReader study, string key)
     {

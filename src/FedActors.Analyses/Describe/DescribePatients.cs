@@ -9,16 +9,17 @@ namespace FedActors.Analyses.Describe;
 
 /// <summary>
 /// The analysis <c>describe</c>. The first sum gives means and deviations. The second counts patients in ranges that
-/// follow from them. With noise, the ranges are public, so one sum is enough.
+/// follow from them. The third gives the moments and the quartiles of each group. With noise, the ranges are public,
+/// and there is only the second sum.
 /// </summary>
 /// <param name="allowedIn">The job without its small groups.</param>
 public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn) : IAnalysis
 {
-    public const string Name = "describe";
+    public const string Name = JobPlan.Describe;
 
     private const string Histograms = "counts of patients for each value or range of a column, also by outcome";
 
-    public Disclosure Limits => new(HasNoise ? 1 : 2)
+    public Disclosure Limits => new(HasNoise ? 1 : 3)
     {
         Sums = HasNoise ? [$"{Histograms}, with noise"] : [PreparationStatistics.Sums, Histograms],
         MostCells = PublishedStatistics.CountMostCells(Preparation.Of(job.Model)),
@@ -30,17 +31,36 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
     /// <summary>The name of the job that describes the columns of <paramref name="other"/>.</summary>
     public static string NameFor(JobPlan other) => other.Analysis == Name ? other.Name : $"{other.Name}.patients";
 
+    /// <summary>A job with a formula as one with the formula's columns as its inputs. Other jobs stay as they are.
+    /// </summary>
+    /// <param name="limits">Of the job's analysis.</param>
+    /// <param name="file">The job file, for faults.</param>
+    public static JobPlan PlanColumns(JobPlan other, Disclosure limits, string file)
+    {
+        if (!other.HasOwnSettings)
+            return other;
+        var dictionary = new DataDictionary(other.Dictionary);
+        var columns = limits.Columns.Where(column => dictionary.Find(column)!.Type != ColumnType.File);
+        var preparation = new Preparation([.. columns.Select(column => new InputPlan(column))], new TargetPlan());
+        var model = preparation.In(new ModelPlan(ModelKind.None, []));
+        return DeclaredInputs.Bind(other with { Analysis = Name, Name = NameFor(other), Settings = "", Model = model }, file);
+    }
+
     public Step? NextStep(State state)
     {
         if (state.Find<Counts>() is not null)
-            return null;
+            return HasNoise || state.Find<Quartiles>() is not null ? null : PlanQuartiles(state);
         if (!HasNoise && state.Sums == 0)
             return new SumStep("summarise", job, PreparationStatistics.Before(allowedIn(state)));
         return PlanCounts(state);
     }
 
-    public State Fold(State state, OpenSum sum) =>
-        !HasNoise && state.Sums == 0 ? state.With(new Moments(sum.Totals)) : state.With(new Counts(sum.Totals));
+    public State Fold(State state, OpenSum sum)
+    {
+        if (!HasNoise && state.Sums == 0)
+            return state.With(new Moments(sum.Totals));
+        return state.Find<Counts>() is null ? state.With(new Counts(sum.Totals)) : state.With(new Quartiles(sum.Totals));
+    }
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -59,7 +79,7 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         var shown = statistics.WithoutSmallCounts(result.MinimumCount);
         if (allowed is not null)
             shown = HiddenGroups.AddTo(shown, job, allowed);
-        return PublishedStatistics.Add(statistics, shown, result with { Plan = step.Plan });
+        return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), result with { Plan = step.Plan });
     }
 
     private SumStep PlanCounts(State state)
@@ -75,6 +95,42 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         var privacy = job.Privacy with { Clip = Math.Sqrt(counts.Questions.Length) };
         return new SumStep("count", job with { Privacy = privacy }, counts);
     }
+
+    // Null if no column of numbers has enough patients.
+    private SumStep? PlanQuartiles(State state)
+    {
+        var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(job.MinimumCount)).OfType<Question>().ToList();
+        var described = new PatientsQuestion(Preparation.Of(allowedIn(state).Model), AlsoTests: true);
+        return lines.Count == 0 ? null : new SumStep("quartiles", job, new Questionnaire([described, .. lines]));
+    }
+
+    private List<RefinedColumn> ReadQuartiles(State state)
+    {
+        if (state.Find<Quartiles>() is not { Totals: var totals })
+            return [];
+        var at = PatientsQuestion.Everybody.Length;
+        var columns = new List<RefinedColumn>();
+        foreach (var histogram in ListHistograms(state))
+        {
+            var summaries = new List<NumberSummary?>();
+            foreach (var question in histogram.PlanQuartiles(job.MinimumCount))
+            {
+                summaries.Add(question?.Read(totals.AsSpan()[at..]));
+                at += question?.Length ?? 0;
+            }
+            columns.Add(new RefinedColumn(histogram, [.. summaries[..^1]], summaries[^1]));
+        }
+        return columns;
+    }
+
+    private IEnumerable<ColumnHistogram> ListHistograms(State state)
+    {
+        var questions = ((Questionnaire)PlanCounts(state).Question).Questions;
+        var totals = state.Find<Counts>()!.Totals;
+        return ColumnHistogram.List(questions, totals, PatientStatistics.Of(questions, totals.AsSpan()));
+    }
+
+    private sealed record Quartiles(ImmutableArray<double> Totals);
 
     private sealed record Moments(ImmutableArray<double> Totals);
 

@@ -1,3 +1,8 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Numerics;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
 //  Histograms of the numbers of all hospitals
 //  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at
 //            most a twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by
@@ -6,9 +11,6 @@
 //            intervals. If the times are small whole numbers, it equals the Kaplan-Meier estimate. In longer
 //            studies, the usual days of visits have bins of their own, because many times are tied there.
 
-using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Describe;
 
@@ -34,7 +36,7 @@ internal static class Histogram
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
         {
-            var fine = Enumerable.Range(0, Bins).Select(k => 2 * width * Math.Pow(Growth, -k)).ToList();
+            var fine = Enumerable.Range(0, Bins).Select(k => 2 * width * PortableMath.Raise(Growth, -k)).ToList();
             edges = edges.Append(0).Concat(fine).Concat(middle < 0 ? fine.Select(edge => -edge) : []);
         }
         var tail = TailOf(summary)
@@ -108,7 +110,7 @@ internal static class Histogram
     // Distances from the mean, in standard deviations. By Chebyshev's inequality, fewer than 5 values lie beyond the
     // last one.
     private static IEnumerable<double> TailOf(ColumnSummary summary) =>
-        Enumerable.Range(1, Bins).Select(k => HalfWidth * Math.Pow(TailGrowth, k))
+        Enumerable.Range(1, Bins).Select(k => HalfWidth * PortableMath.Raise(TailGrowth, k))
             .TakeWhile(far => 5 * far * far < TailGrowth * TailGrowth * summary.Known);
 
     // In a narrow range, each whole number gets a bin of its own. So ages, scores and whole years are exact.

@@ -14,11 +14,14 @@ public static class PublishedStatistics
     private static readonly JsonSerializerOptions Json = new(ResultJson.Compact) { Converters = { new CountOrNull() } };
 
     public static JobResult Add(PatientStatistics statistics, JobResult result) =>
-        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), result);
+        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), [], result);
 
     /// <param name="shown">The statistics without their small counts.</param>
-    internal static JobResult Add(PatientStatistics statistics, PatientStatistics shown, JobResult result)
+    /// <param name="refined">Empty with noise.</param>
+    internal static JobResult Add(
+        PatientStatistics statistics, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined, JobResult result)
     {
+        shown = TableOne.Refine(shown, refined);
         LeftOutPatients[] leftOut =
         [
             new("where", statistics.Excluded),
@@ -29,7 +32,7 @@ public static class PublishedStatistics
         if (result.Plan is { Privacy.Mode: not PrivacyMode.Off })
             patients = patients with { Total = double.NaN, HeldOut = double.NaN, Noise = statistics.Noise };
         result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
-        result = result.Add(Tabulate(shown));
+        result = new TableOne(statistics, shown, refined, result.MinimumCount).AddTo(result);
         if (shown.Survival is { } curve)
         {
             var points = curve.Times.Select(double[] (time, k) => [time, curve.Survival[k], curve.AtRisk[k]]);
@@ -62,39 +65,6 @@ public static class PublishedStatistics
     // A number has five statistics. Each column also has a row for its missing values.
     private static long CountMostRows(InputPlan input) =>
         1 + (input.Kind == ColumnKind.Category ? input.Values.Length : 5);
-
-    private static ResultTable Tabulate(PatientStatistics shown)
-    {
-        var rows = new List<ResultRow>();
-        AddRow("", "", "patients", Show(shown.Patients), shown.Groups.Select(group => Show(group.Patients)));
-        foreach (var column in shown.Columns)
-        {
-            var name = column.Column;
-            if (column.IsBinary)
-                AddRow(name, "yes", "share", column.Mean, column.MediansByTarget);
-            if (column.Quantiles is [_, var low, var median, var high, _])
-            {
-                AddRow(name, "", "mean", column.Mean, []);
-                AddRow(name, "", "deviation", column.Deviation, []);
-                AddRow(name, "", "lower quartile", low, []);
-                AddRow(name, "", "median", median, column.MediansByTarget);
-                AddRow(name, "", "upper quartile", high, []);
-            }
-            foreach (var word in column.Words)
-                AddRow(name, word.Word, "patients", Show(word.Patients), word.ByTarget.Select(Show));
-            AddRow(name, "", "missing", Show(column.Missing), []);
-        }
-        var groups = shown.Groups.Select(group => $"{shown.Target}={group.Name}");
-        return new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. rows]);
-
-        void AddRow(string column, string value, string statistic, double all, IEnumerable<double> byGroup)
-        {
-            var cells = byGroup.Concat(Enumerable.Repeat(double.NaN, shown.Groups.Length)).Take(shown.Groups.Length);
-            rows.Add(new ResultRow([column, value, statistic], [all, .. cells]));
-        }
-    }
-
-    private static double Show(long count) => count < 0 ? double.NaN : count;
 
     private sealed class CountOrNull : JsonConverter<long>
     {

@@ -129,23 +129,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <param name="result">Has a <see cref="JobResult.Model"/>.</param>
     public static ModelPlan ReadPlan(JobResult result)
     {
-        var model = ReadSettings(result.Model!);
+        var model = ModelSettings.Read(result.Model!);
         return Preparation.Of(model).In(model);
-    }
-
-    private static ModelPlan ReadSettings(JsonNode json)
-    {
-        var model = ModelSettings.Read(EnumText.Parse<ModelKind>((string)json["kind"]!), json) with
-        {
-            Meaning = [.. Lines(json["columns"]!), json["target"]!.ToJsonString()],
-        };
-        if (json["layout"] is not JsonArray layout)
-            return model;
-        return model with
-        {
-            Tensors = [.. layout.Select(line => (string)line!)],
-            Element = EnumText.Parse<ElementType>((string)json["numbers"]!),
-        };
     }
 
     private static TrainedModel Read(Func<JsonNode> parse, string file, GlobalModel? weights = null)
@@ -155,7 +140,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             var json = parse();
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
-            var model = ReadSettings(json);
+            var model = ModelSettings.Read(json);
             if (json["layout"] is null && model.Kind == ModelKind.External)
             {
                 (var stored, weights) = ReadWeightsBeside(file);
@@ -207,9 +192,6 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         var (layout, bytes) = Safetensors.ReadAll(stream);
         return (layout, GlobalModel.Own(bytes, Digest.Of(bytes), layout.Length, layout.Element));
     }
-
-    private static ImmutableArray<string> Lines(JsonNode array) =>
-        [.. array.AsArray().Select(line => line!.ToJsonString())];
 
     private static IEnumerable<T> Numbers<T>(JsonNode? array) =>
         array?.AsArray().Select(value => value!.GetValue<T>()) ?? [];

@@ -11,27 +11,28 @@ namespace FedActors.Analyses.Formulas;
 /// </summary>
 public sealed class RowFilter
 {
-    private readonly Condition? _condition;
+    private const string Example = "Compare columns with values, and join them with & and |: age >= 80 & sex == 'F'. "
+        + "Put a name with spaces in backticks.";
 
-    private RowFilter(Condition? condition, ImmutableArray<string> columns) =>
-        (_condition, Columns) = (condition, columns);
+    private readonly Expression? _condition;
+
+    private RowFilter(Expression? condition) => _condition = condition;
 
     /// <summary>The columns that the filter reads, as the dictionary spells them.</summary>
-    public ImmutableArray<string> Columns { get; }
+    public ImmutableArray<string> Columns => _condition?.Columns.Sort(StringComparer.Ordinal) ?? [];
 
     /// <summary>The filter of a job.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static RowFilter Parse(JobPlan job) => Parse(job.Where, new DataDictionary(job.Dictionary).Find);
+    public static RowFilter Parse(JobPlan job) => Parse(job.Where, new DataDictionary(job.Dictionary));
 
     /// <param name="text">Empty to keep every row.</param>
-    /// <param name="dictionary">Finds the declaration of a column; null if there is none.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static RowFilter Parse(string text, Func<string, DeclaredColumn?> dictionary)
+    public static RowFilter Parse(string text, DataDictionary dictionary)
     {
         if (text.Length == 0)
-            return new RowFilter(null, []);
-        var parser = new FilterParser(text, dictionary);
-        return new RowFilter(parser.ReadAll(), [.. parser.Columns]);
+            return new RowFilter(null);
+        var source = new Source(text, "where", Example);
+        return new RowFilter(new Binder(source, dictionary).BindCondition(Parser.Read(source)));
     }
 
     /// <summary>The records for which the filter is true. As with R's subset, an unknown row is left out.</summary>
@@ -40,7 +41,7 @@ public sealed class RowFilter
     {
         if (_condition is null)
             return records;
-        var holds = _condition.Bind(records.Table);
-        return records.Where(row => holds(row) == true);
+        var value = _condition.Bind(records.Table);
+        return records.Where(row => value(row) == 1);
     }
 }

@@ -4,7 +4,7 @@ namespace FedActors.Analyses.Formulas;
 
 internal enum TokenKind { Name, Number, Text, Symbol, End }
 
-/// <summary>One word of a filter.</summary>
+/// <summary>One word of a filter or a formula.</summary>
 /// <param name="Text">Without its quotes.</param>
 /// <param name="At">The place of its first character, from 0.</param>
 internal sealed partial record Token(TokenKind Kind, string Text, int At)
@@ -25,7 +25,7 @@ internal sealed partial record Token(TokenKind Kind, string Text, int At)
     public bool IsSymbol(string symbol) => Kind == TokenKind.Symbol && Text == symbol;
 
     [GeneratedRegex("""
-        (?<Number>-?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?)
+        (?<Number>([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?)
         | (?<Name>[\p{L}_][\w.]*) | `(?<Name>[^`]+)`
         | '(?<Text>[^']*)' | "(?<Text>[^"]*)"
         | (?<Symbol>%in%|[<>=!]=|\S)

@@ -46,6 +46,11 @@ public sealed class CountGroups(JobPlan job) : IAnalysis
         var warning = job.Model.Kind == ModelKind.None ? FaultNumber.GroupHidden : FaultNumber.InputsChanged;
         foreach (var note in state.Find<AllowedGroups>()?.Notes ?? [])
             result = result.Warn(warning, note);
+        return AddFilter(job, result);
+    }
+
+    internal static JobResult AddFilter(JobPlan job, JobResult result)
+    {
         if (job.Where.Length == 0)
             return result;
         return result.Explain($"Patients were selected by: {job.Where}.") with { Where = job.Where };

@@ -159,19 +159,4 @@ internal sealed class GroupSizesQuestion : ITableQuestion
 
     /// <param name="At">The place of the column's first count in the answer.</param>
     private sealed record CountedColumn(InputPlan Input, int At);
-
-    // Counts each patient once in a group. The rows of a patient follow each other.
-    private sealed class PatientCounter(int groups)
-    {
-        private readonly int[] _lastPatients = [.. Enumerable.Repeat(-1, groups)];
-
-        public double[] Counts { get; } = new double[groups];
-
-        public void Add(int group, int patient)
-        {
-            if (_lastPatients[group] != patient)
-                Counts[group]++;
-            _lastPatients[group] = patient;
-        }
-    }
 }

@@ -56,13 +56,24 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         };
     }
 
+    /// <exception cref="FaultException">FA-2076: the job's filter selects or excludes a small group.</exception>
+    public static void CheckFilter(JobPlan job, double selected, double excluded)
+    {
+        var few = $"fewer than {job.MinimumCount}";
+        if (job.Where.Length > 0 && selected < job.MinimumCount)
+            throw Refuse($"The filter selects {few} patients.", "job.where", "Select a larger group.");
+        if (new SmallCounts(job.MinimumCount).IsSmall(excluded))
+            throw Refuse($"The filter excludes {few} patients. A job without it would reveal them.", "job.where",
+                "Remove the filter, or exclude a larger group.");
+    }
+
+    /// <summary>FA-2076, with exit code 2.</summary>
+    public static FaultException Refuse(string what, string where, string fix) =>
+        new(ExitCode.Refused, new Fault(FaultNumber.GroupTooSmall, PeerText.Safe(what), where, fix));
+
     private void CheckCohort()
     {
-        if (job.Where.Length > 0 && sizes.Selected < job.MinimumCount)
-            throw Refuse($"The filter selects {Few} patients.", "job.where", "Select a larger group.");
-        if (_small.IsSmall(sizes.Excluded))
-            throw Refuse($"The filter excludes {Few} patients. A job without it would reveal them.", "job.where",
-                "Remove the filter, or exclude a larger group.");
+        CheckFilter(job, sizes.Selected, sizes.Excluded);
         if (_small.IsSmall(sizes.Cohort))
             throw Refuse($"The job can use {Few} patients.", "job.inputs",
                 "Select more patients, hold fewer out, or remove missing = drop from an input with many gaps.");
@@ -190,7 +201,4 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
 
     private static FaultException RefuseFixedInput(string what) => Refuse(what, "job.start-from",
         "The earlier model needs this input. Select more patients, or train a new model.");
-
-    private static FaultException Refuse(string what, string where, string fix) =>
-        new(ExitCode.Refused, new Fault(FaultNumber.GroupTooSmall, what, where, fix));
 }

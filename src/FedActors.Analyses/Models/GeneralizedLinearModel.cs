@@ -2,7 +2,7 @@
 //      A score z = w·x + b for each patient, and a link that says what loss the score has. Parameters: w in the order
 //      of the features, then b.
 //  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4: gradient X^T r / n with residuals r =
-//            dloss/dz, Hessian X^T diag(curvature) X / n with curvatures d²loss/dz².
+//            dloss/dz. These kernels serve local steps. An exact fit uses Glm.cs.
 //  Speed:    with the library's dot product and a scalar link, a whole secure round takes 1.3 to 1.5 times as long
 //            (160,000 patients, 30 inputs, 5 steps). With scalar clipping, a private round takes 1.2 times as long.
 //  Repeats:  sums run over eight lanes in a fixed order with fused multiply-adds, so that a result has the same bits
@@ -26,11 +26,14 @@ public interface ILink
     /// <summary>The kind of outcome that the model learns.</summary>
     static abstract OutcomeKind Outcome { get; }
 
+    /// <summary>The same loss, for an exact fit.</summary>
+    static abstract Family Family { get; }
+
     /// <inheritdoc cref="IModel.Formula" />
     static abstract string Formula { get; }
 
     /// <summary>
-    /// The score of a padding row with label 0. Its loss is 0, and its residual and curvature are negligible.
+    /// The score of a padding row with label 0. Its loss is 0, and its residual is negligible.
     /// </summary>
     static abstract double NoRow { get; }
 
@@ -41,8 +44,8 @@ public interface ILink
     /// <summary>Adds <see cref="Answer"/> to an ONNX graph.</summary>
     static abstract string Export(OnnxGraph graph, string scores);
 
-    /// <summary>The losses, and their first and second derivatives by the score: residuals and curvatures.</summary>
-    static abstract (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) LossAndResidual(
+    /// <summary>The losses, and their derivatives by the score: the residuals.</summary>
+    static abstract (Vector512<double> Loss, Vector512<double> Residual) LossAndResidual(
         Vector512<double> scores, Vector512<double> labels);
 }
 
@@ -145,14 +148,26 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
         scores[..residuals.Length].CopyTo(residuals);
     }
 
-    // One pass over the batch: scores, residuals, and the derivatives that have a buffer.
-    [SkipLocalsInit]
     private protected override double Pass(
         ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian)
     {
+        if (hessian.IsEmpty)
+            return PassWithoutHessian(parameters, batch, gradient);
+        var loss = Glm.AddDerivatives(TLink.Family, parameters, batch, gradient, hessian);
+        TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
+        TensorPrimitives.Multiply(hessian, 1.0 / batch.Count, hessian);
+        return loss / batch.Count;
+    }
+
+    private protected override IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients) =>
+        Glm.ListScores(TLink.Family, parameters, patients);
+
+    // One pass over the batch: scores, residuals, and the gradient if it has a buffer.
+    [SkipLocalsInit]
+    private double PassWithoutHessian(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
+    {
         Span<double> scores = stackalloc double[Chunk];
         Span<double> labels = stackalloc double[Chunk];
-        Span<double> curvatures = stackalloc double[Chunk];
         var (lossSum, residualSum) = (Vector512<double>.Zero, Vector512<double>.Zero);
         for (var start = 0; start < batch.Count; start += Chunk)
         {
@@ -164,16 +179,13 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
             Score(parameters, batch, start, scores[..count]);
             for (var j = 0; j < count; j += Lanes)
             {
-                var (loss, residual, curvature) = TLink.LossAndResidual(Load(scores, j), Load(labels, j));
+                var (loss, residual) = TLink.LossAndResidual(Load(scores, j), Load(labels, j));
                 lossSum += loss;
                 residualSum += residual;
                 residual.CopyTo(scores[j..]);
-                curvature.CopyTo(curvatures[j..]);
             }
             if (!gradient.IsEmpty)
                 AddGradient(batch, start, scores[..count], gradient);
-            if (!hessian.IsEmpty)
-                AddHessian(batch, start, curvatures[..count], hessian);
         }
         var each = 1.0 / batch.Count;
         if (!gradient.IsEmpty)
@@ -181,7 +193,6 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
             gradient[Features] = EightLanes.Total(residualSum);
             TensorPrimitives.Multiply(gradient, each, gradient);
         }
-        TensorPrimitives.Multiply(hessian, each, hessian);
         return EightLanes.Total(lossSum) * each;
     }
 
@@ -226,17 +237,6 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
         var weights = gradient[..Features];
         for (var i = 0; i < residuals.Length; i++)
             TensorPrimitives.FusedMultiplyAdd(Row(batch, start + i), residuals[i], weights, weights);
-    }
-
-    private void AddHessian(PatientBatch batch, int start, ReadOnlySpan<double> curvatures, Span<double> hessian)
-    {
-        var inputs = new double[Features + 1];
-        inputs[Features] = 1;
-        for (var i = 0; i < curvatures.Length; i++)
-        {
-            Row(batch, start + i).CopyTo(inputs);
-            AddOuter(inputs, curvatures[i], hessian);
-        }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -21,6 +21,9 @@ public readonly struct SquaredErrorLink : ILink
     public static OutcomeKind Outcome => OutcomeKind.Real;
 
     /// <inheritdoc />
+    public static Family Family { get; } = new Family.Gaussian();
+
+    /// <inheritdoc />
     public static string Formula =>
         "number = centre + scale * (bias + sum of weight * input), with those of the target";
 
@@ -36,10 +39,10 @@ public readonly struct SquaredErrorLink : ILink
 
     /// <inheritdoc />
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) LossAndResidual(
+    public static (Vector512<double> Loss, Vector512<double> Residual) LossAndResidual(
         Vector512<double> scores, Vector512<double> labels)
     {
         var error = scores - labels;
-        return (Vector512.Create(0.5) * error * error, error, Vector512<double>.One);
+        return (Vector512.Create(0.5) * error * error, error);
     }
 }

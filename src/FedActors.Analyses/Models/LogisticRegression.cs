@@ -20,6 +20,9 @@ public readonly struct LogisticLink : ILink
     public static OutcomeKind Outcome => OutcomeKind.Binary;
 
     /// <inheritdoc />
+    public static Family Family { get; } = new Family.Binomial();
+
+    /// <inheritdoc />
     public static string Formula => "probability = 1 / (1 + exp(-(bias + sum of weight * input)))";
 
     /// <inheritdoc />
@@ -36,13 +39,13 @@ public readonly struct LogisticLink : ILink
 
     /// <inheritdoc />
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static (Vector512<double> Loss, Vector512<double> Residual, Vector512<double> Curvature) LossAndResidual(
+    public static (Vector512<double> Loss, Vector512<double> Residual) LossAndResidual(
         Vector512<double> scores, Vector512<double> labels)
     {
         var p = Probability(scores, out var t);
         var loss = Vector512.Max(scores, Vector512<double>.Zero) - labels * scores
             + Vector512.Log(Vector512<double>.One + t);
-        return (loss, p - labels, p * (Vector512<double>.One - p));
+        return (loss, p - labels);
     }
 
     // 1 / (1 + exp(-z)) by t = exp(-|z|), which cannot overflow.

@@ -1,4 +1,5 @@
 using System.Numerics.Tensors;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
@@ -27,31 +28,8 @@ public abstract class SecondOrderModel(int features, ModelLayout layout) : Check
     /// <summary>The sum of s sᵀ, where s is one patient's part of the gradient. Cluster-robust errors need it.
     /// Source: Liang, Zeger, Biometrika 1986;73:13.</summary>
     /// <returns>The upper triangle, row after row.</returns>
-    public double[] SumScoreProducts(double[] parameters, PatientTable patients)
-    {
-        var products = new double[PackedUpper.Length(Layout.Length)];
-        foreach (var score in ListScores(parameters, patients))
-            AddOuter(score, 1, products);
-        return products;
-    }
-
-    /// <summary>Adds weight × x xᵀ to an upper triangle, or to a diagonal.</summary>
-    private protected static void AddOuter(ReadOnlySpan<double> x, double weight, Span<double> matrix)
-    {
-        if (matrix.Length == x.Length)
-        {
-            for (var k = 0; k < x.Length; k++)
-                matrix[k] += weight * x[k] * x[k];
-            return;
-        }
-        for (var k = 0; k < x.Length; k++)
-        {
-            if (x[k] == 0)
-                continue;
-            var into = matrix.Slice(PackedUpper.RowStart(x.Length, k), x.Length - k);
-            TensorPrimitives.FusedMultiplyAdd(x[k..], weight * x[k], into, into);
-        }
-    }
+    public double[] SumScoreProducts(double[] parameters, PatientTable patients) =>
+        OuterProducts.Sum(ListScores(parameters, patients), Layout.Length);
 
     /// <summary>Each patient's part of the gradient of the summed loss.</summary>
     private protected virtual IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients)

@@ -1,3 +1,11 @@
+using System.Buffers;
+using System.Numerics.Tensors;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+
 //  Softmax regression
 //      P(class k | x) = exp(z_k) / sum_j exp(z_j), z_k = w_k·x + b_k.
 //      Parameters: the rows w_0 to w_(K-1), then the biases.
@@ -5,12 +13,6 @@
 //  Source:   Bishop, "Pattern Recognition and Machine Learning", 2006, 4.3.4: gradient of w_k is (p_k - [y = k]) x.
 //  Repeats:  rows in order, dot products over eight lanes: the bits do not depend on vector widths or threads.
 
-using System.Buffers;
-using System.Numerics.Tensors;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Models;
 
@@ -122,11 +124,11 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
                 Array.Clear(ofClass);
                 row.CopyTo(ofClass.AsSpan(k * Features));
                 ofClass[biases + k] = 1;
-                AddOuter(ofClass, shares[k], hessian);
+                OuterProducts.Add(ofClass, shares[k], hessian);
             }
             Array.Clear(mean);
             AddGradient(row, shares, mean);
-            AddOuter(mean, -1, hessian);
+            OuterProducts.Add(mean, -1, hessian);
         }
         TensorPrimitives.Multiply(hessian, 1.0 / batch.Count, hessian);
     }

@@ -35,6 +35,9 @@ public sealed class Cholesky
     /// <summary>The columns that were not skipped.</summary>
     public IReadOnlyList<int> Kept => _kept;
 
+    /// <summary>The logarithm of the determinant of the kept columns.</summary>
+    public double LogDeterminant => 2 * _lower.Sum(row => PortableMath.Log(row[^1]));
+
     /// <summary>Solves the equations of the kept columns. All other unknowns are 0.</summary>
     public double[] Solve(double[] right)
     {

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Formulas;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Regression;
@@ -8,7 +9,7 @@ namespace FedActors.Analyses.Regression;
 /// <param name="Parts">The first part has the term's own parameter.</param>
 public sealed record Contrast(string Name, Contrast.Part[] Parts, double Constant = 0)
 {
-    public const string Intercept = "(Intercept)";
+    public const string Intercept = DesignColumn.Intercept;
 
     /// <summary>The term's own parameter.</summary>
     public int Parameter => Parts[0].Parameter;

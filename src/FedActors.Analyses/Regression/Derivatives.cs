@@ -20,11 +20,26 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
     {
         var gradient = new double[point.Length];
         var hessian = new double[MeasureHessian(point.Length)];
+        if (patients.Rows == 0)
+            return new Derivatives(0, 0, gradient, hessian);
         var loss = model.LossGradientAndHessian(point, PatientBatch.All(patients), gradient, hessian);
         TensorPrimitives.Multiply(gradient, patients.Rows, gradient);
         TensorPrimitives.Multiply(hessian, patients.Rows, hessian);
         return new Derivatives(patients.Rows, loss * patients.Rows, gradient, hessian);
     }
+
+    /// <summary>The sums over one table, for a generalised linear model.</summary>
+    internal static Derivatives Compute(Family family, double[] point, PatientTable rows)
+    {
+        var gradient = new double[point.Length];
+        var hessian = new double[MeasureHessian(point.Length)];
+        var loss = Glm.AddDerivatives(family, point, PatientBatch.All(rows), gradient, hessian);
+        return new Derivatives(rows.Rows, loss, gradient, hessian);
+    }
+
+    /// <summary>The same with a loss that is this many times as large.</summary>
+    internal Derivatives Multiply(double factor) => new(Rows, factor * Loss,
+        Array.ConvertAll(Gradient, value => factor * value), Array.ConvertAll(Hessian, value => factor * value));
 
     /// <summary>Reads <see cref="ToNumbers"/>, or a sum of such numbers.</summary>
     public static Derivatives Read(ReadOnlySpan<double> numbers, int parameters) => new(

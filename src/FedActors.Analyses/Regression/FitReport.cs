@@ -1,3 +1,4 @@
+using FedActors.Analyses.Numerics;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -77,23 +78,9 @@ internal sealed class FitReport(JobPlan plan, double[] point, Search? search, Pr
         var estimate = term.Constant + term.Apply(point);
         if (!HasErrors() || precision!.Errors[index] is not (> 0 and var error))
             return published with { Estimate = estimate };
-        var reach = _objective.IsQuadratic ? StudentT.InvCDF(0, 1, precision.DegreesOfFreedom, 0.975) : Interval.Reach;
-        return published with
-        {
-            Estimate = estimate,
-            StandardError = error,
-            Low = estimate - reach * error,
-            High = estimate + reach * error,
-            P = !IsPenalised && CheckConvergence() == true ? ComputeP(Math.Abs(estimate / error)) : null,
-        };
-    }
-
-    private double ComputeP(double statistic)
-    {
-        if (!_objective.IsQuadratic)
-            return 2 * StandardNormal.UpperTail(statistic);
-        var freedom = precision!.DegreesOfFreedom;
-        return SpecialFunctions.BetaRegularized(freedom / 2, 0.5, freedom / (freedom + statistic * statistic));
+        double? freedom = _objective.IsQuadratic ? precision.DegreesOfFreedom : null;
+        var described = Significance.Describe(term.Name, estimate, error, freedom);
+        return !IsPenalised && CheckConvergence() == true ? described : described with { P = null };
     }
 
     private IEnumerable<string> DescribeFit()
@@ -190,7 +177,8 @@ internal sealed class FitReport(JobPlan plan, double[] point, Search? search, Pr
     private string NameTerms(int[] parameters) =>
         Quote([.. _terms.Where(term => parameters.Contains(term.Parameter)).Select(term => term.Name)]);
 
-    private static string Quote(string[] names)
+    /// <summary>The first names, in quotes.</summary>
+    public static string Quote(string[] names)
     {
         var first = $"'{string.Join("', '", names.Take(MostNamed))}'";
         return names.Length > MostNamed ? $"{first} and {names.Length - MostNamed} more" : first;

@@ -16,7 +16,7 @@ namespace FedActors.Analyses.Regression;
 public sealed class Minimiser(Objective objective, int mostSums)
 {
     // Squared lengths of the last step, in standard errors.
-    private const double NewtonTolerance = 1e-13, LbfgsTolerance = 1e-10;
+    private const double NewtonTolerance = 1e-13, FirthTolerance = 1e-15, LbfgsTolerance = 1e-10;
 
     // Shares of the objective.
     private const double RoundingError = 1e-11, SettledGain = 1e-9;
@@ -26,6 +26,9 @@ public sealed class Minimiser(Objective objective, int mostSums)
 
     // Share of a parameter's first curvature. Below it, the model is certain about all patients with this input.
     private const double LostCurvature = 1e-6;
+
+    // Share of the first objective.
+    private const double SmallestLoss = 1e-4;
 
     private const int MostHalvings = 50;
     private const int MostNewtonSums = 100;
@@ -78,7 +81,9 @@ public sealed class Minimiser(Objective objective, int mostSums)
         var point = search.Propose();
         var value = objective.Evaluate(point, sums);
         var canOvershoot = objective.IsWide || !objective.IsQuadratic;
-        if (canOvershoot && value > search.Value * (1 + RoundingError))
+        // The loss of a perfect fit is only a rounding error of its terms.
+        var size = Math.Max(Math.Abs(search.Value), SmallestLoss * search.FirstValue);
+        if (canOvershoot && value > search.Value + RoundingError * size)
             return null;
         var gradient = objective.Differentiate(point, sums);
         var moved = search with
@@ -103,6 +108,8 @@ public sealed class Minimiser(Objective objective, int mostSums)
         var next = Aim(search, hessian.Solve(Array.ConvertAll(search.Gradient, slope => -slope)), sums);
         if (objective.IsQuadratic)
             return next.Decrement < NewtonTolerance || next.Sums >= MostQuadraticSums ? Converge(next) : next;
+        if (objective.IsFirth)
+            return next.Decrement < FirthTolerance ? Converge(next) : next;
         var moving = Array.FindAll(free, i =>
             objective.ReadPenalty(i) == 0 && Math.Abs(next.Step[i]) * Math.Sqrt(next.FirstCurvatures[i]) > LongStep);
         if (moving.Length == 0)
@@ -145,7 +152,9 @@ public sealed class Minimiser(Objective objective, int mostSums)
     private static Search Converge(Search search) =>
         search with { Point = search.Propose(), Status = FitStatus.Converged };
 
-    private static FaultException RefuseScale(string size) => new(new Fault(FaultNumber.ScaleUnusable,
+    /// <summary>FA-4063.</summary>
+    internal static FaultException RefuseScale(string size) => new(new Fault(FaultNumber.ScaleUnusable,
         $"After scaling, an input or the target is too {size} for an exact sum.", "job.inputs",
-        "Remove centre and scale from the job, so that the hospitals compute them."));
+        "Remove centre and scale from the job, so that the hospitals compute them. In a formula, use other units, "
+            + "as in I(count / 1e9), and check the offset."));
 }

@@ -19,6 +19,10 @@ public sealed record Objective(ModelLayout Layout, double L2)
     /// <summary>Whether the loss is half the squared error.</summary>
     public bool IsQuadratic => Layout.Outcome == OutcomeKind.Real;
 
+    /// <summary>Whether a minimum always exists, as with Firth's penalty. The Hessian is then only approximate.
+    /// </summary>
+    public bool IsFirth { get; init; }
+
     private int Weights => Layout.Tensors[0].Length;
 
     /// <summary>The second derivative of the penalty.</summary>

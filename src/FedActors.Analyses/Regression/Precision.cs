@@ -1,10 +1,3 @@
-//  Standard errors
-//      A term c·w has the variance c' H⁻¹ c, where H is the Hessian of the objective. A linear regression multiplies
-//      it by the variance of its errors. With clusters, H⁻¹ becomes H⁻¹ (sum of s s') H⁻¹, without a factor for small
-//      samples.
-//  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4.4; Liang, Zeger, Biometrika 1986;73:13.
-//  Holds:    at the minimum without a penalty. With a penalty, the errors are approximate.
-
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Regression;
@@ -47,17 +40,14 @@ public sealed record Precision(RowCounts Counts, double[] Errors, double Distanc
                 gradient[i], dispersion * (derivatives.ReadCurvature(i, i) + objective.ReadPenalty(i))));
             return new Precision(sums.Counts, [], distances.Append(0).Max(), aliased);
         }
-        var hessian = objective.Factorise(derivatives, free);
-        var step = hessian.Solve(gradient);
+        var covariance = new Covariance(objective, sums, aliased, dispersion);
+        var step = covariance.Hessian.Solve(gradient);
         var errors = new double[terms.Length];
         var distance = 0.0;
         foreach (var (k, term) in terms.Index())
         {
-            var influence = hessian.Solve(term.ToVector(point.Length));
-            var variance = dispersion * term.Apply(influence);
-            distance = Math.Max(distance, CountErrors(term.Apply(step), variance));
-            if (sums.ScoreProducts.Length > 0)
-                variance = ComputeSandwich(objective, influence, sums.ScoreProducts, dispersion);
+            distance = Math.Max(distance, CountErrors(term.Apply(step), term.Apply(covariance.RelateByModel(term))));
+            var variance = term.Apply(covariance.Relate(term));
             errors[k] = Math.Sqrt(Math.Max(0, variance));
         }
         return new Precision(sums.Counts, errors, distance, aliased)
@@ -72,19 +62,6 @@ public sealed record Precision(RowCounts Counts, double[] Errors, double Distanc
 
     private static double CountErrors(double change, double variance) =>
         variance > 0 ? Math.Abs(change) / Math.Sqrt(variance) : 0;
-
-    private static double ComputeSandwich(Objective objective, double[] influence, double[] products, double dispersion)
-    {
-        var variance = 0.0;
-        for (var i = 0; i < influence.Length; i++)
-        {
-            var row = products.AsSpan(PackedUpper.RowStart(influence.Length, i), influence.Length - i);
-            var diagonal = row[0] + dispersion * objective.ReadPenalty(i);
-            var others = EightLanes.Dot(row[1..], influence.AsSpan(i + 1));
-            variance += influence[i] * (diagonal * influence[i] + 2 * others);
-        }
-        return variance;
-    }
 
     private static int[] FindRestrained(Objective plain, Derivatives sums, int[] aliased)
     {

@@ -77,6 +77,12 @@ public sealed class PatientTable
 
     public Outcomes Outcomes { get; }
 
+    /// <summary>How much each row counts in an exact fit; null if each counts once.</summary>
+    internal double[]? Weights { get; init; }
+
+    /// <summary>What each row adds to its linear predictor in an exact fit; null for nothing.</summary>
+    internal double[]? Offsets { get; init; }
+
     public int Rows => Outcomes.Rows;
 
     public int Features => FeatureNames.Length;
@@ -98,6 +104,34 @@ public sealed class PatientTable
     public int Units => _unitStarts is null ? Rows : _unitStarts.Length - 1;
 
     public ReadOnlySpan<double> Row(int index) => Values.Slice(index * Features, Features);
+
+    /// <summary>The same rows with (value - centre) / scale for each feature, and with other weights and offsets.
+    /// </summary>
+    internal PatientTable Rescale(double[] centres, double[] scales, double[]? weights, double[]? offsets)
+    {
+        var values = new double[_values.Count];
+        for (var row = 0; row < Rows; row++)
+        {
+            var into = values.AsSpan(row * Features, Features);
+            TensorPrimitives.Subtract(Row(row), centres, into);
+            TensorPrimitives.Divide<double>(into, scales, into);
+        }
+        return new PatientTable(FeatureNames, values, Outcomes, _unitOfRow) { Weights = weights, Offsets = offsets };
+    }
+
+    /// <summary>The same rows, as if each were a patient of its own.</summary>
+    internal PatientTable SeparateRows() =>
+        new(FeatureNames, Outcomes, _values, unitOfRow: null) { Weights = Weights, Offsets = Offsets };
+
+    internal double GetWeight(int row) => Weights?[row] ?? 1;
+
+    /// <summary>The linear predictor of a row, with its offset.</summary>
+    /// <param name="parameters">One for each feature, and then perhaps a bias.</param>
+    internal double Score(int row, ReadOnlySpan<double> parameters)
+    {
+        var bias = parameters.Length > Features ? parameters[Features] : 0;
+        return EightLanes.Dot(parameters[..Features], Row(row)) + bias + (Offsets?[row] ?? 0);
+    }
 
     /// <summary>Whether a patient can have several rows.</summary>
     internal bool HasSeveralRows => _unitOfRow is not null;

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;
 
@@ -10,14 +11,18 @@ namespace FedActors.Analyses.Validation;
 internal sealed class BinaryTest(double share, double threshold, double specificity) : ModelTest
 {
     // The ratios. Each of the three thresholds has a sensitivity and a specificity.
-    private const int Influence = 0, Accuracy = 1, Loss = 2, Risk = 3, Thresholds = 4, Calibration = 10;
+    private const int Influence = 0, Accuracy = 1, Loss = 2, Risk = 3, Brier = 4, Thresholds = 5, Calibration = 11;
     private const int MostPoints = 200;
+
+    /// <summary>The risks at which the test gives the net benefit.</summary>
+    public double[] Decisions { get; init; } = [];
 
     internal override int HistogramLength => 2 * Bins;
 
     private double Centre => share is > 0 and < 1 ? Logit(share) : 0;
 
-    internal override Tally CreateTally() => Tally.Create(0, RatioSums.Length * (Calibration + 2 * MostGroups));
+    internal override Tally CreateTally() =>
+        Tally.Create(2 * Decisions.Length, RatioSums.Length * (Calibration + 2 * MostGroups));
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
@@ -36,6 +41,12 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         RatioSums.AddShare(tally, Accuracy, rows, row => risks[row] >= threshold == isCase[row], _ => true);
         RatioSums.AddMean(tally, Loss, rows, row => ComputeLoss(isCase[row] ? risks[row] : 1 - risks[row]));
         RatioSums.AddMean(tally, Risk, rows, row => risks[row]);
+        RatioSums.AddMean(tally, Brier, rows, row => Math.Pow(rows.Truth.Labels[row] - risks[row], 2));
+        for (var row = 0; row < risks.Length; row++)
+        {
+            for (var k = 0; k < Decisions.Length && risks[row] >= Decisions[k]; k++)
+                tally.Counts[2 * k + (isCase[row] ? 0 : 1)]++;
+        }
         foreach (var (k, limit) in ListThresholds(histogram).Index())
         {
             RatioSums.AddShare(tally, Thresholds + 2 * k, rows, row => risks[row] >= limit, row => isCase[row]);
@@ -55,12 +66,14 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         var ranks = new Ranks(histogram);
         var accuracy = RatioSums.Read(tally, Accuracy);
         var rows = accuracy.Denominator;
+        var aurocError = rows * RatioSums.Read(tally, Influence).Error;
         var metrics = new TestedMetrics
         {
             N = (long)rows,
             Auroc = ranks.Auroc,
-            AurocInterval = RatioEstimate.BoundPairs(
-                ranks.Auroc, rows * RatioSums.Read(tally, Influence).Error, smallerGroup),
+            AurocError = aurocError,
+            AurocInterval = RatioEstimate.BoundPairs(ranks.Auroc, aurocError, smallerGroup),
+            Brier = RatioSums.Read(tally, Brier).Value,
             Accuracy = accuracy.Value,
             AccuracyInterval = accuracy.BoundShare(),
             Sensitivity = found.Value,
@@ -75,8 +88,23 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             .Add(TabulateThresholds(histogram, tally))
             .Add(NameRoc(TraceRoc(histogram, ranks, result.MinimumCount * rows / accuracy.Patients)))
             .Add(NameCalibration(ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundShare())))
+            .Add(TraceNetBenefit(tally, found.Denominator, rows, new SmallCounts(result.MinimumCount)))
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
+    }
+
+    // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565. A point tells how many patients are above its risk.
+    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, SmallCounts small)
+    {
+        var points = new List<double[]>();
+        foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(2)))
+        {
+            var harm = risk / (1 - risk);
+            var isHidden = double.IsNaN(small.HidePart(above[0], cases) + small.HidePart(above[1], rows - cases));
+            var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
+            points.Add([risk, benefit, (cases - harm * (rows - cases)) / rows]);
+        }
+        return new ResultCurve("net-benefit", ["threshold", "netBenefit", "treatAll"], [.. points]);
     }
 
     private int[] ListBins(Predictions rows)

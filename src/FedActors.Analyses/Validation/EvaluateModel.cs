@@ -25,17 +25,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         ? new SumStep("evaluate", planIn(state), Ask(state))
         : null;
 
-    public State Fold(State state, OpenSum sum)
-    {
-        var question = Ask(state);
-        var tally = question.CreateTally().Read(sum.Totals.AsSpan()[TestQuestion.TallyAt..]);
-        var patients = sum.Totals[TestQuestion.PatientsAt];
-        var failures = sum.Totals[TestQuestion.FailuresAt];
-        var sums = new TestSums(patients, failures, sum.Totals[TestQuestion.OtherOutcomesAt], tally.Counts, null);
-        if (question.Histogram is null)
-            return state.With(sums);
-        return state.With(sums with { Histogram = question.Histogram, Measures = tally });
-    }
+    public State Fold(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -44,20 +34,22 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
             result = result.Warn(FaultNumber.ModelDoubtful, baseline.ExplainShorterHorizon(time));
         if (FindObstacle(state) is { } obstacle)
             return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test {NameTested(plan)}. {obstacle}");
-        var question = Ask(state);
         var sums = state.Find<TestSums>()!;
-        result = question.Test.Publish(sums.Histogram, sums.Measures!, result);
+        var usesHeldOut = state.Find<Census>()!.HeldOut > 0;
+        result = Ask(state).Test.Publish(sums.Histogram, sums.Measures!, result);
         if (result.Metrics is not { } metrics)
             return result.Warn(FaultNumber.NotEvaluated, "The hospitals' test has no metrics, because fewer than "
                 + $"{plan.MinimumCount} test patients have one of the outcomes. Hold out more patients, or none.");
-        result = result with { Evaluation = new TestedPatients(question.UsesHeldOut, sums.Patients) };
-        if (!question.UsesHeldOut)
+        result = result with { Evaluation = new TestedPatients(usesHeldOut, sums.Patients) };
+        if (!usesHeldOut)
             result = result.Warn(FaultNumber.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
-        if (sums.OtherOutcomes > 0)
-            result = result.Warn(FaultNumber.ModelDoubtful, "The outcomes that the program sent are not the values of "
-                + $"the target, at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
-        return WarnOfBias(result, metrics, sums.Patients);
+        return WarnOfBias(WarnOfOtherOutcomes(result, sums), metrics, sums.Patients);
     }
+
+    internal static JobResult WarnOfOtherOutcomes(JobResult result, TestSums sums) => sums.OtherOutcomes == 0
+        ? result
+        : result.Warn(FaultNumber.ModelDoubtful, "The outcomes that the program sent are not the values of the target, "
+            + $"at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
 
     /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
     internal static string? FindObstacle(JobPlan plan)
@@ -119,12 +111,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         var plan = planIn(state);
         var census = state.Find<Census>()!;
         var test = ModelTest.Create(plan, census.Outcome, census.Threshold);
-        return new TestQuestion(plan, state.Weights, test, census.HeldOut > 0, state.Find<TestSums>()?.Histogram);
+        var predictor = FinalPredictions.CreatePredictor(plan, state.Weights, usesHeldOut: census.HeldOut > 0);
+        return new TestQuestion(predictor, test, state.Find<TestSums>()?.Histogram);
     }
-
-    /// <param name="Failures">The hospitals that could not apply the model.</param>
-    /// <param name="OtherOutcomes">The hospitals whose program sent other outcomes than the target's.</param>
-    /// <param name="Measures">Null before the second sum.</param>
-    private sealed record TestSums(
-        double Patients, double Failures, double OtherOutcomes, double[] Histogram, Tally? Measures);
 }

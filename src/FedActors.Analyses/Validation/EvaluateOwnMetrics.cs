@@ -79,7 +79,8 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
 
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
-            if (patients.Test.Usable(Preparation.Of(Plan.Model)).Count == 0)
+            // A job that only tests a finished model holds nobody out, and tests everybody.
+            if ((Plan.IsSum ? patients.Train : patients.Test).Usable(Preparation.Of(Plan.Model)).Count == 0)
                 return;
             var counts = new long[Length];
             var predictions = await FinalPredictions.GetAsync(patients, Plan, Weights, stop);

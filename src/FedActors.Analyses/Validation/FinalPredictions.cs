@@ -14,6 +14,12 @@ internal static class FinalPredictions
 {
     private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
 
+    /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
+    public static Predictor CreatePredictor(JobPlan plan, GlobalModel weights, bool usesHeldOut) => (patients, stop) =>
+        (usesHeldOut ? patients.Test : patients.Train).Usable(Preparation.Of(plan.Model)).Count == 0
+            ? new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)))
+            : GetAsync(patients, plan, weights, stop);
+
     /// <summary>Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its
     /// model.</summary>
     public static async ValueTask<Predictions?> GetAsync(

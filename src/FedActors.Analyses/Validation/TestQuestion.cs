@@ -2,30 +2,41 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Validation;
 
-/// <summary>A hospital applies the final model, and answers one of the two sums of a <see cref="ModelTest"/>.</summary>
-/// <param name="UsesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
+/// <summary>Applies a model to a hospital's patients.</summary>
+/// <returns>Null if the hospital cannot apply it. Without patients: no cases.</returns>
+internal delegate ValueTask<Predictions?> Predictor(JobPatients patients, CancellationToken stop);
+
+/// <summary>A hospital applies a model, and answers one of the two sums of a <see cref="ModelTest"/>.</summary>
 /// <param name="Histogram">The first sum; null while it is asked for.</param>
-internal sealed record TestQuestion(
-    JobPlan Plan, GlobalModel Weights, ModelTest Test, bool UsesHeldOut, double[]? Histogram) : ITableQuestion
+internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]? Histogram) : ITableQuestion
 {
-    public const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, TallyAt = 3;
+    private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, TallyAt = 3;
 
     public int Length => TallyAt + CreateTally().Length;
 
     public Tally CreateTally() => Histogram is null ? Tally.Create(Test.HistogramLength, 0) : Test.CreateTally();
 
+    /// <summary>The totals of this sum, and of the one before it.</summary>
+    public TestSums Read(OpenSum sum)
+    {
+        var tally = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
+        var sums = new TestSums(sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], tally.Counts);
+        return Histogram is null ? sums : sums with { Histogram = Histogram, Measures = tally };
+    }
+
     public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
-        if ((UsesHeldOut ? patients.Test : patients.Train).Usable(Preparation.Of(Plan.Model)).Count == 0)
-            return;
-        if (await FinalPredictions.GetAsync(patients, Plan, Weights, stop) is not { } rows)
+        if (await Predict(patients, stop) is not { } rows)
         {
             answer.Span[FailuresAt] = 1;
             return;
         }
+        if (rows.Truth.Rows == 0)
+            return;
         var tally = CreateTally();
         if (Histogram is null)
             Test.CountScores(rows, tally.Counts);
@@ -35,4 +46,13 @@ internal sealed record TestQuestion(
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
         tally.Write(answer.Span[TallyAt..]);
     }
+}
+
+/// <summary>The finding of a <see cref="ModelTest"/>.</summary>
+/// <param name="Failures">The hospitals that could not apply the model.</param>
+/// <param name="OtherOutcomes">The hospitals whose program sent other outcomes than the target's.</param>
+internal sealed record TestSums(double Patients, double Failures, double OtherOutcomes, double[] Histogram)
+{
+    /// <summary>Null before the second sum.</summary>
+    public Tally? Measures { get; init; }
 }

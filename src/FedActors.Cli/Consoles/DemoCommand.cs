@@ -43,10 +43,10 @@ internal static class DemoCommand
         var options = new SimulationOptions(
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
-        await using var rehearsal = new Rehearsal(job, path, port: 0, terminal);
-        var study = new RehearsedStudy(
-            "biopsies", "Can five hospitals together learn to recognise malignant breast tumours?", HasBudget: false);
-        await rehearsal.LeaveApprovalAsync(study, Visited, cancel);
+        const string Purpose = "Can five hospitals together learn to recognise malignant breast tumours?";
+        var study = new RehearsedStudy("biopsies", Purpose, [job]) { HasBudget = false };
+        await using var rehearsal = new Rehearsal(study, path, port: 0, terminal);
+        await rehearsal.LeaveApprovalAsync(Visited, cancel);
         var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
         await using var console = await OpenConsole.StartAsync(line, port: 0, terminal);
         var node = NodeFile.Read(rehearsal.LocateNodeFile(Visited));

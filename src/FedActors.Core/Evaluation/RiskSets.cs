@@ -1,6 +1,7 @@
 //  Who is at risk at each event of one stratum
 //      A row is at risk after its entry, and until its time. Of d events at one time, the k-th (from 0) counts the rows
 //      of these events with the weight 1 - k/d. The two sums below multiply by this matrix of weights, from each side.
+//      With Breslow's method, these rows have the weight 1.
 //  Source:   Efron, J. Am. Stat. Assoc. 1977;72:557; Therneau, Grambsch, "Modeling Survival Data", 2000, 3.3 and 3.7.
 //  Error:    no row is ever subtracted from a sum, because a large hazard would erase the small ones. Rows that enter
 //            late use a segment tree instead.
@@ -17,8 +18,11 @@ public sealed class RiskSets
     private readonly List<EventRange> _ties = [];
     private readonly EventRange[] _atRisk;                                      // of each row, without its own tie
 
-    private RiskSets(Outcomes outcomes, int[] rows)
+    private readonly bool _isBreslow;
+
+    private RiskSets(Outcomes outcomes, int[] rows, bool isBreslow)
     {
+        _isBreslow = isBreslow;
         Rows = rows;
         _atRisk = new EventRange[rows.Length];
         var times = outcomes.Times;
@@ -48,19 +52,27 @@ public sealed class RiskSets
 
     /// <summary>Divides rows into their strata.</summary>
     /// <param name="rows">Some or all of <see cref="Outcomes.RiskOrder"/>, in that order.</param>
-    public static IEnumerable<RiskSets> Split(Outcomes outcomes, IEnumerable<int> rows) =>
-        rows.GroupBy(row => outcomes.Strata[row]).Select(stratum => new RiskSets(outcomes, [.. stratum.Reverse()]));
+    public static IEnumerable<RiskSets> Split(Outcomes outcomes, IEnumerable<int> rows, bool isBreslow = false) =>
+        rows.GroupBy(row => outcomes.Strata[row])
+            .Select(stratum => new RiskSets(outcomes, [.. stratum.Reverse()], isBreslow));
 
     /// <summary>Computes the partial likelihood.</summary>
     /// <param name="scores">For each row: the log of its relative hazard.</param>
-    public Likelihood Weigh(double[] scores)
+    /// <param name="weights">For each row: how often it counts; null for once.</param>
+    public Likelihood Weigh(double[] scores, double[]? weights = null)
     {
         var largest = TensorPrimitives.Max<double>(scores);
         var risks = Array.ConvertAll(scores, score => Math.Exp(score - largest));
+        if (weights is not null)
+            TensorPrimitives.Multiply<double>(risks, weights, risks);
         var totals = SumRowsAtRisk(risks);
+        var shared = weights is null ? null : AverageTiedRows(weights);
         var loss = 0.0;
         for (var e = 0; e < totals.Length; e++)
-            loss += Math.Log(totals[e]) - (scores[_events[e]] - largest);
+        {
+            var own = (weights?[_events[e]] ?? 1) * (scores[_events[e]] - largest);
+            loss += (shared?[e] ?? 1) * Math.Log(totals[e]) - own;
+        }
         return new Likelihood(loss, risks, totals);
     }
 
@@ -93,7 +105,7 @@ public sealed class RiskSets
             for (var e = first; e < end; e++)
                 tied += ofRows[_events[e]];
             for (var e = first; e < end; e++)
-                sums[e] += tied * (end - e) / (end - first);
+                sums[e] += _isBreslow ? tied : tied * (end - e) / (end - first);
         }
         return sums;
     }
@@ -113,7 +125,7 @@ public sealed class RiskSets
         {
             var tied = 0.0;
             for (var e = first; e < end; e++)
-                tied += ofEvents[e] * (end - e) / (end - first);
+                tied += _isBreslow ? ofEvents[e] : ofEvents[e] * (end - e) / (end - first);
             for (var e = first; e < end; e++)
                 sums[_events[e]] += tied;
         }
@@ -131,6 +143,13 @@ public sealed class RiskSets
                 means[_events[e]] = mean;
         }
         return means;
+    }
+
+    /// <summary>For each event: the mean over the rows that have an event at its time.</summary>
+    public double[] AverageTiedRows(double[] ofRows)
+    {
+        var means = AverageOwnTie([.. _events.Select(place => ofRows[place])]);
+        return [.. _events.Select(place => means[place])];
     }
 
     private int CountEventsUntil(double time, List<double> tieTimes)
@@ -153,7 +172,7 @@ public sealed class RiskSets
     }
 
     /// <param name="Loss">Minus the log partial likelihood. Not finite if the hazards are too far apart.</param>
-    /// <param name="Risks">For each row: its hazard, relative to the largest.</param>
+    /// <param name="Risks">For each row: its weight times its hazard, relative to the largest hazard.</param>
     /// <param name="Totals">For each event: the sum of the risks of its risk set.</param>
     public sealed record Likelihood(double Loss, double[] Risks, double[] Totals);
 

@@ -23,6 +23,10 @@ public record TestedMetrics : Metrics
     [JsonPropertyOrder(1)]
     public double? ObservedRisk { get; init; }
 
+    /// <summary>For yes or no: the mean squared difference of risk and outcome.</summary>
+    [JsonPropertyOrder(1)]
+    public double? Brier { get; init; }
+
     [JsonPropertyOrder(1)]
     public Interval? AurocInterval { get; init; }
 

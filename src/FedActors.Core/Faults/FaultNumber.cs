@@ -23,7 +23,7 @@ public enum FaultNumber
     ConfigOfNoKind = 1060,
     ConfigTooLarge = 1061,
     ConfigRefers = 1062,
-    FilterRefused = 1070,
+    ExpressionRefused = 1070,
     DatabaseUnencrypted = 1080,
     HubOfTwoNodes = 1081,
     HubNeedsServer = 1082,
@@ -116,6 +116,8 @@ public enum FaultNumber
     MetricIncomplete = 4095,
     TableTooLarge = 4100,
     GroupHidden = 4101,
+    AssumptionDoubtful = 4102,
+    EstimateMissing = 4103,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,

@@ -210,7 +210,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         try
         {
             var outcome = step is SumStep sum
-                ? await new HospitalAnswer(round, _job.Data, sum.Question).MakeAsync(update, task.Stop)
+                ? await new HospitalAnswer(round, _job.Data, sum.Question.For(site.Hospital))
+                    .MakeAsync(update, task.Stop)
                 : await round.MakeUpdateAsync(update, task.Stop);
             if (outcome.Refusal is { } refusal)
             {

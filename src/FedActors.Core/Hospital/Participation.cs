@@ -484,8 +484,8 @@ internal sealed class Participation : IDisposable
 
     private static string DescribeWork(JobPlan plan)
     {
-        if (plan.Model.Kind == ModelKind.None)
-            return "statistics";
+        if (plan.IsSum)
+            return plan.HasOwnSettings ? PeerText.Safe(plan.Analysis) : "statistics";
         var method = $"{EnumText.Of(plan.Model.Kind)} by {EnumText.Of(plan.Training.Algorithm)}";
         return $"{method}, {(plan.IsExactFit ? "at most " : "")}{plan.Training.Rounds} rounds";
     }

@@ -142,7 +142,7 @@ public readonly record struct ParticipationState
     private static PrivacyRefusal? RefuseTable(RoundTask round, HospitalFacts facts)
     {
         var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
-        return limits is null ? null : PolicyRules.CheckCells(limits, round.Run.Limits).Refusal;
+        return limits is null ? null : PolicyRules.CheckSize(limits, round.Run.Limits).Refusal;
     }
 
     // The rules about the whole job. Its steps share one budget, and each serves the algorithm that the job names.

@@ -13,6 +13,9 @@ public static class DeclaredInputs
     /// </exception>
     public static JobPlan Bind(JobPlan job, string file)
     {
+        // Such an analysis checks its columns itself. A finished model keeps the inputs that it was trained with.
+        if (job.HasOwnSettings)
+            return job;
         var dictionary = new DataDictionary(job.Dictionary);
         var wanted = Preparation.Of(job.Model);
         var where = $"{file}: job.inputs";

@@ -28,8 +28,11 @@ public sealed record JobPlan(
     PrivacyPlan Privacy,
     EvaluationPlan Evaluation)
 {
-    /// <summary>The name of the default analysis, which is the only one with a model.</summary>
+    /// <summary>The name of the default analysis, which is the only one that trains a model.</summary>
     public const string Train = "train";
+
+    /// <summary>The name of the analysis that describes a job's inputs and target.</summary>
+    public const string Describe = "describe";
 
     // The limit of a hospital's public number in a sum with noise. A larger one needs more noise, because of rounding.
     private const int MostNominalPatients = 1 << 18;
@@ -49,7 +52,8 @@ public sealed record JobPlan(
     /// several; else 0. A hospital's policy and the choice of the ring read this number.</summary>
     public long DistinctPatients { get; init; }
 
-    [Setting("What the job computes. train: a model. describe: a table of the patients.")]
+    [Setting("What the job computes. train: a model. describe: a table of the patients. regression, survival and "
+        + "validate have keys of their own, such as formula. See docs/analyses.md.")]
     public string Analysis { get; init; } = Train;
 
     /// <summary>See <see cref="ForSum"/>. The step sets it, so the value in a job has no meaning.</summary>
@@ -72,6 +76,14 @@ public sealed record JobPlan(
 
     /// <summary>The name of the job's study; empty in a simulation. See <see cref="Within"/>.</summary>
     public string Study { get; init; } = "";
+
+    /// <summary>The keys of the job that only its analysis knows, as a JSON object of texts with sorted keys. Empty
+    /// unless <see cref="HasOwnSettings"/>.</summary>
+    public string Settings { get; init; } = "";
+
+    /// <summary>Whether the analysis reads its columns from its <see cref="Settings"/>, and not from the keys inputs
+    /// and target.</summary>
+    public bool HasOwnSettings => Analysis is not (Train or Describe);
 
     /// <summary>The name in the job file.</summary>
     public string ShortName => Study.Length == 0 ? Name : Name[(Study.Length + 1)..];

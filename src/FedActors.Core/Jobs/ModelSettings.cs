@@ -55,6 +55,22 @@ public static class ModelSettings
         return model;
     }
 
+    /// <summary>Reads <see cref="Describe"/>. The caller applies the model's <see cref="Preparation"/>.</summary>
+    /// <exception cref="JsonException">A setting has the wrong type. Other damage gives other exceptions.</exception>
+    public static ModelPlan Read(JsonNode description)
+    {
+        var columns = description["columns"]!.AsArray().Select(column => column!.ToJsonString());
+        var model = Read(EnumText.Parse<ModelKind>((string)description["kind"]!), description) with
+        {
+            Meaning = [.. columns, description["target"]!.ToJsonString()],
+        };
+        if (description["layout"] is JsonArray layout)
+            model = model with { Tensors = [.. layout.Select(line => (string)line!)] };
+        if (description["numbers"] is { } numbers)
+            model = model with { Element = EnumText.Parse<ElementType>((string)numbers!) };
+        return model;
+    }
+
     // The files describe tensors in their own way. A prediction does not need the hash of a hospital's program.
     private static IEnumerable<PlanField> FieldsOf(ModelKind kind) => PlanFields.Of(typeof(ModelPlan)).Where(field =>
         field.Setting?.Of == kind

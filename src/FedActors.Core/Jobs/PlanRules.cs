@@ -56,7 +56,7 @@ public static class PlanRules
 
     // A policy allows algorithms by their names. But the model's kind and the robust rule decide what a hospital sends.
     private static string? OtherAlgorithm(JobPlan plan) => plan.Training is { Algorithm: var named, Robust: var robust }
-        && (plan.Model.Kind == ModelKind.None != plan.IsSum || plan.IsSum == (plan.Analysis == JobPlan.Train)
+        && (plan.Model.Kind == ModelKind.None && !plan.IsSum || plan.IsSum == (plan.Analysis == JobPlan.Train)
             || robust?.Rule != (named.IsRobust() ? named : null))
         ? $"it says {EnumText.Of(named)}, but its other settings belong to another algorithm"
         : null;
@@ -134,7 +134,7 @@ public static class PlanRules
                 "privacy.mode",
                 "Use an algorithm without local state (fedavg, fedprox, ...) and no local layers, or set "
                     + "privacy.mode = off.");
-        if (plan.Model.Kind != ModelKind.None)
+        if (plan.Analysis != JobPlan.Describe)
             yield break;
         if (plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
             yield return new Fault(FaultNumber.NotAllowedTogether,

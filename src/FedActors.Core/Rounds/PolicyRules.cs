@@ -176,10 +176,17 @@ public static class PolicyRules
             Verdict(key, holds, FaultNumber.UpdateAgainstPolicy, asked, allowed);
     }
 
-    /// <summary>Whether the hospital allows the size of the tables that an analysis publishes.</summary>
-    public static RuleVerdict CheckCells(UpdateLimits limits, Studies.Disclosure analysis) => Verdict("maximum-cells",
-        analysis.MostCells <= limits.MaximumCells, FaultNumber.TableTooLarge,
-        $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
+    /// <summary>Whether the hospital allows the size of an analysis: the first rule that it breaks, or else the rule
+    /// about its tables.</summary>
+    public static RuleVerdict CheckSize(UpdateLimits limits, Studies.Disclosure analysis)
+    {
+        if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
+            return Verdict("patients-per-coefficient", holds: false, FaultNumber.TableTooLarge,
+                $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
+                $"at least {limits.PatientsPerCoefficient}");
+        return Verdict("maximum-cells", analysis.MostCells <= limits.MaximumCells, FaultNumber.TableTooLarge,
+            $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
+    }
 
     /// <summary>Whether the hospital allows the plan's algorithm.</summary>
     public static RuleVerdict CheckAlgorithm(UpdateLimits limits, JobPlan plan) => Verdict("algorithms",

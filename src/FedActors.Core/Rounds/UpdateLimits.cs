@@ -39,6 +39,9 @@ public sealed record UpdateLimits(
     /// <summary>The largest <see cref="Studies.Disclosure.MostCells"/>.</summary>
     public long MaximumCells { get; init; } = 10_000;
 
+    /// <summary>The smallest <see cref="Studies.Disclosure.PatientsPerCoefficient"/>.</summary>
+    public long PatientsPerCoefficient { get; init; } = 3;
+
     /// <summary>The number of weights of the model in a plan. This does not create the model, which may be
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)

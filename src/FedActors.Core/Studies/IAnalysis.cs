@@ -46,8 +46,19 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>One plain phrase for each kind of sum that may leave a hospital, for its data officer.</summary>
     public ImmutableArray<string> Sums { get; init; } = [];
 
-    /// <summary>Whether the filter computes with columns. Today's filters only compare, so this is false.</summary>
+    /// <summary>What the job does, and each of its formulas, as sentences for the data officer. Empty if the plan's
+    /// model says it all.</summary>
+    public ImmutableArray<string> Work { get; init; } = [];
+
+    /// <summary>Whether a formula computes with columns. Arithmetic can single out a patient.</summary>
     public bool HasArithmetic { get; init; }
+
+    /// <summary>Whether the result has figures of single hospitals.</summary>
+    public bool ShowsHospitals { get; init; }
+
+    /// <summary>The analysis ends unless it has this many patients for each coefficient; null if it has no such rule.
+    /// </summary>
+    public int? PatientsPerCoefficient { get; init; }
 
     /// <summary>The most cells in a published table; 0 for a job that trains a model, which has no such limit.
     /// </summary>

@@ -24,6 +24,9 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The filter that selected the patients; null if the job has none.</summary>
     public string? Where { get; init; }
 
+    /// <summary>The formula of the analysis, as R writes it; null if it has none.</summary>
+    public string? Formula { get; init; }
+
     public PatientCounts? Patients { get; init; }
 
     /// <summary>On the scale of the linear predictor, for one unit of the column, and named as R names them.</summary>
@@ -38,6 +41,15 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         get => Terms.IsEmpty ? null : [.. Terms];
         init => Terms = [.. (value ?? []).Select(term => term.WithoutNaN())];
     }
+
+    /// <summary>What exp(estimate) of a term is called, such as "odds ratio"; null if it has no meaning.</summary>
+    public string? Ratio { get; init; }
+
+    /// <summary>Statistical tests; null if the analysis makes none.</summary>
+    public ImmutableArray<ResultTest>? Tests { get; init; }
+
+    /// <summary>How a regression predicts for new patients; null if it cannot.</summary>
+    public Score? Score { get; init; }
 
     /// <summary>How the final model did in the hospitals' test.</summary>
     public TestedMetrics? Metrics { get; init; }
@@ -94,6 +106,8 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     /// <summary>The result with one more sentence about its methods.</summary>
     public JobResult Explain(string method) => this with { Methods = Methods.Add(method) };
+
+    public JobResult Add(ResultTest test) => this with { Tests = (Tests ?? []).Add(test) };
 
     public JobResult Add(ResultTable table) => this with { Tables = Tables.Add(table) };
 

@@ -34,7 +34,25 @@ public sealed record ResultRow(ImmutableArray<string> Labels, double[] Values);
 /// <summary>A published curve.</summary>
 /// <param name="Name">Also names its CSV file.</param>
 /// <param name="Points">Each has one number for each column: x, y, and further ones.</param>
-public sealed record ResultCurve(string Name, ImmutableArray<string> Columns, double[][] Points);
+public sealed record ResultCurve(string Name, ImmutableArray<string> Columns, double[][] Points)
+{
+    /// <summary>Tells curves of the same name apart, such as <c>sex=F</c>; null if there is only one.</summary>
+    public string? Group { get; init; }
+}
+
+/// <summary>A statistical test. A number that does not exist is NaN.</summary>
+/// <param name="Statistic">Chi-square, unless the test has a <see cref="ResidualDf"/> or its name says otherwise.
+/// </param>
+/// <param name="P">Two-sided.</param>
+public sealed record ResultTest(string Name, double Statistic, double Df, double P)
+{
+    /// <summary>The second degrees of freedom, if the statistic is F.</summary>
+    public double? ResidualDf { get; init; }
+}
+
+/// <summary>A prediction for each patient. Both texts are expressions for the analysis <c>validate</c>, and for R.
+/// </summary>
+public sealed record Score(string Target, string Prediction);
 
 /// <summary>All rounds of one step.</summary>
 /// <param name="Hospitals">Those in at least one of its sums, sorted.</param>

@@ -17,6 +17,9 @@ public sealed class Sequence : IAnalysis
         {
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
             Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],
+            Work = [.. _parts.SelectMany(part => part.Limits.Work)],
+            ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
+            PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
             HasArithmetic = _parts.Any(part => part.Limits.HasArithmetic),
             MostCells = _parts.Select(part => part.Limits.MostCells).DefaultIfEmpty().Max(),
             IsExact = _parts.Any(part => part.Limits.IsExact),

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Studies;
@@ -38,4 +39,8 @@ public interface IQuestion
 {
     /// <summary>How many numbers answer the question.</summary>
     int Length { get; }
+
+    /// <summary>The question as one hospital answers it. Only a job with figures of single hospitals needs the name.
+    /// </summary>
+    IQuestion For(HospitalId hospital) => this;
 }

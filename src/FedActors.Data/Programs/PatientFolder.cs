@@ -43,6 +43,11 @@ public sealed class PatientFolder
             CheckName(source, name);
     }
 
+    /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
+    /// as training patients, because most programs fail without any. Nothing that a program learns is used.</summary>
+    public static PatientFolder Create(JobPlan job, Records train, Records heldOut, PatientSource source) =>
+        new(train, job.IsSum ? train : heldOut, source);
+
     /// <summary>The usual endings of image files, in lower case.</summary>
     public static ImmutableArray<string> ImageEndings { get; } =
         [".jpg", ".jpeg", ".png", ".tif", ".tiff", ".dcm", ".pgm", ".bmp"];

@@ -174,7 +174,9 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     private static IEnumerable<string> DescribeJob(StudyJob job, string stage)
     {
         var plan = job.Plan;
-        yield return $"Job {plan.ShortName} ({stage}) {DescribeWork(plan)}.";
+        yield return $"Job {plan.ShortName} ({stage}) {job.Limits.Work.FirstOrDefault() ?? DescribeWork(plan)}.";
+        foreach (var formula in job.Limits.Work.Skip(1))
+            yield return $"  {formula}";
         yield return $"  Patients: {(plan.Where.Length == 0 ? "all" : $"those with {plan.Where}")}.";
         yield return $"  Columns: {Join(job.Limits.Columns)}.";
         yield return $"  It sends at most {job.Limits.MostRounds:#,0} rounds of: {string.Join("; ", job.Limits.Sums)}.";
@@ -182,6 +184,10 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             ? $"  With noise ({EnumText.Of(plan.Privacy.Mode)}): {job.Cost}."
             : $"  Without noise. Its result hides counts below {plan.MinimumCount}, "
                 + "but rates and curves can imply them.";
+        if (job.Limits.HasArithmetic)
+            yield return "  It computes with columns. Check that no formula is made to single out one patient.";
+        if (job.Limits.ShowsHospitals)
+            yield return "  BY HOSPITAL: its result shows this hospital's own estimates, under its name.";
         if (plan.StartFrom is { } earlier)
             yield return $"  It starts from the model of job {earlier}. Its own noise does not protect that model.";
         if (plan.Privacy.Declared)
@@ -204,7 +210,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     private static IEnumerable<string> DescribeReaders(StudyReview review)
     {
         yield return $"The results: {Join(review.Plan.People)}, and whoever administers the hub's machine. They may "
-            + "publish them. Results have no figures of single hospitals.";
+            + "publish them. Results have no figures of single hospitals, unless a job above says BY HOSPITAL.";
         yield return "The totals of all hospitals, with small counts that results hide: the hub, and the nodes of the "
             + "study's hospitals.";
         yield return "This hospital's own sums: nobody, unless a job above says that it is not masked. But if most "

@@ -127,7 +127,7 @@ public sealed record StudyReview(
             yield return "It asks for plain sums, and node.hospital.secure-sums-only is on.";
         if (FindMisfit(plan) is { } misfit)
             yield return $"{misfit}";
-        if (PolicyRules.CheckCells(policy?.Updates ?? PolicyFile.DefaultUpdates, job.Limits).Refusal is { } tooLarge)
+        if (PolicyRules.CheckSize(policy?.Updates ?? PolicyFile.DefaultUpdates, job.Limits).Refusal is { } tooLarge)
             yield return $"{tooLarge}";
         if (policy is null && (job.HasNoise || Node.Hospital.WithoutNoise == WithoutNoise.Refuse))
             yield return "This hospital has no policy file that allows it.";

@@ -7,7 +7,11 @@ namespace FedActors.Reports.Plots;
 /// <param name="Style">A class of the page's style, which gives the colour.</param>
 /// <param name="Name">Stands at the end of the line.</param>
 /// <param name="IsStep">Whether the value stays the same until the next point.</param>
-public sealed record Line(IEnumerable<double[]> Points, string Style, string Name = "", bool IsStep = false);
+public sealed record Line(IEnumerable<double[]> Points, string Style, string Name = "", bool IsStep = false)
+{
+    /// <summary>A shaded interval around a line of steps. Each point has x, the low end and the high end.</summary>
+    public IReadOnlyList<double[]> Band { get; init; } = [];
+}
 
 /// <summary>A dot of a plot, with a bar for its interval.</summary>
 public sealed record Dot(double X, double Y, Interval? Bar = null, string Note = "");

@@ -14,12 +14,6 @@ namespace FedActors.Simulation.Rehearsals;
 /// <summary>A simulation's job, divided for a federation: a job file for the hub, and rows for each hospital.</summary>
 public sealed class RehearsedJob
 {
-    /// <summary>The name of a rehearsal's study.</summary>
-    public const string Study = "rehearsal";
-
-    /// <summary>The officers allow this many other jobs, so that the user can go on with the running nodes.</summary>
-    public const int UnplannedJobs = 100;
-
     private readonly List<string> _notes = [];
 
     private RehearsedJob(JobFile file, OpenedJob opened, SimulatedJob? training)
@@ -50,7 +44,7 @@ public sealed class RehearsedJob
     /// <summary>The name of the dataset at each hospital.</summary>
     public string Dataset => Plan.Dataset.Length > 0 ? Plan.Dataset : "patients";
 
-    public bool IsStatistics => Plan.Model.Kind == ModelKind.None;
+    public bool IsStatistics => Plan.IsSum;
 
     /// <summary>Whether the job waits for a lost hospital. Other jobs go on without it, to another result.</summary>
     public bool IsExact => AnalysisCatalog.Create(Plan).Limits.IsExact;
@@ -68,8 +62,8 @@ public sealed class RehearsedJob
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
                 $"Rehearse '{earlier}' with --keep. "
-                    + $"Then send this job to that hub with 'fedactors job run --study {Study}'."));
-        var isStatistics = written.Model.Kind == ModelKind.None;
+                    + $"Then send this job to that hub with 'fedactors job run --study {RehearsedStudy.UsualName}'."));
+        var isStatistics = written.IsSum;
         var opened = SimulatedJob.Open(options, isStatistics, cancel);
         if (opened.Program is { Command.IsEmpty: true } attached)
             throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
@@ -83,26 +77,6 @@ public sealed class RehearsedJob
         FederationJob.Parse(submitted, file.Path, [.. job.Hospitals.Select(one => new HospitalId(one.Site)).Order()]);
         return job;
     }
-
-    private static string Budget =>
-        $"privacy {{ epsilon = {SimulatedPrivacy.EpsilonLifetime}, delta = {SimulatedPrivacy.DeltaLifetime} }}";
-
-    /// <summary>A study file that plans this job, and allows every declared column.</summary>
-    /// <param name="jobFile">The name of the file with <see cref="Text"/>.</param>
-    public string WriteStudy(RehearsedStudy study, string jobFile, DateTimeOffset now) => $$"""
-        study {
-          name = {{study.Name}}
-          purpose = "{{study.Purpose}}"
-          ends = {{now.AddDays(30):yyyy-MM-dd}}
-          people = [{{LocalFederation.Researcher}}]
-          hospitals = {{HoconWriter.List(Hospitals.Select(one => one.Site)).ToJsonString()}}
-          dataset = {{JsonValue.Create(Dataset).ToJsonString()}}
-          columns = ["*"]
-          jobs = ["{{jobFile}}"]
-          {{(study.HasBudget ? Budget : "")}}
-        }
-
-        """;
 
     private RehearsalMemory EstimateMemory()
     {
@@ -147,6 +121,7 @@ public sealed class RehearsedJob
             HoconWriter.List(Plan.Cohort.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
         if (Plan.Model.Kind == ModelKind.External)
             DescribeProgram(job["model"]!, file);
+        MakeAbsolute(job["model"]!, FinishedModel.Key, file);
         if (training is not null)
         {
             job["patients"] = Plan.Model.IsUnknownProgram ? training.Submitted.Patients : Plan.Patients;
@@ -165,15 +140,17 @@ public sealed class RehearsedJob
     {
         if (Plan.Model.Program.Length > 0)
             model["sha256"] = Plan.Model.Program;
-        if (file.Start is not null)
-            model["start"] = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file.Path))!, $"{model["start"]}");
+        if (file is { Start: not null, Finished: null })
+            MakeAbsolute(model, "start", file);
+    }
+
+    private static void MakeAbsolute(JsonNode section, string key, JobFile file)
+    {
+        if (section[key] is JsonValue path)
+            section[key] = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file.Path))!, $"{path}");
     }
 }
 
 /// <param name="Site">The name of the hospital's node.</param>
 /// <param name="NominalPatients">The public number of patients in its policy.</param>
 public sealed record RehearsedHospital(string Site, HospitalRecords Records, int NominalPatients);
-
-/// <summary>The study of a rehearsal.</summary>
-/// <param name="Purpose">Without quotation marks.</param>
-public sealed record RehearsedStudy(string Name, string Purpose, bool HasBudget = true);

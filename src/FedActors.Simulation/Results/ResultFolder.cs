@@ -9,6 +9,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Papers;
 
 namespace FedActors.Simulation.Results;
 
@@ -65,10 +66,12 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
     public void WriteExport(JobResult result, GlobalModel? weights, DataStory story)
     {
-        if (result.Description is not null)
+        if (result.Analysis == JobPlan.Train)
+            WriteResult(result);
+        else if (result.Analysis == JobPlan.Describe)
             WritePatients(new DescribedPatients(result, story, IsSimulation: false));
         else
-            WriteResult(result);
+            WritePaper(new PaperView(result, story));
         if (weights is null)
             return;
         var model = TrainedModel.Read(result, weights);
@@ -108,6 +111,19 @@ public sealed class ResultFolder(string path)
         ProtectSimulation();
         WriteResult(patients.Result);
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(patients)));
+        return PathOf("report.html");
+    }
+
+    /// <summary>Writes the result of an analysis with a formula or a prediction, and its report.</summary>
+    /// <returns>The path of the report.</returns>
+    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
+    public string WritePaper(PaperView paper)
+    {
+        ProtectSimulation();
+        WriteResult(paper.Result);
+        foreach (var figure in Figures.List(paper.Result))
+            Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
+        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(paper)));
         return PathOf("report.html");
     }
 
@@ -170,6 +186,7 @@ public sealed class ResultFolder(string path)
         {
             var result = JobResult.Parse(File.ReadAllBytes(PathOf("result.json")));
             var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
+            files.AddRange(Figures.List(result).Select(NameFile));
             if (withModel && result.ModelSha256 is not null)
                 files.AddRange(ModelFiles);
             return files;
@@ -180,6 +197,8 @@ public sealed class ResultFolder(string path)
             return [];
         }
     }
+
+    private static string NameFile(Figure figure) => $"{figure.Name}.svg";
 
     private static string TextOf(IEnumerable<RoundLine> rounds) =>
         string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, ResultJson.Compact) + "\n"));

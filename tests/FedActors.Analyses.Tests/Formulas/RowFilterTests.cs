@@ -49,11 +49,13 @@ public sealed class RowFilterTests
     [TestCase("sex == F", 8, "a value in quotes")]
     [TestCase("sex < 'M'", 7, "no order")]
     [TestCase("name == 'Anna'", 1, "declares no")]
-    [TestCase("age + 1 > 80", 5, "has '+'")]
-    [TestCase("age > 80 -1", 10, "has '-1'")]
+    [TestCase("age + 1 > 80", 1, "needs a column")]
+    [TestCase("age > 80 -1", 7, "has '80 - 1'")]
     [TestCase("age > weight", 7, "a number")]
     [TestCase("age = 80", 5, "needs ==")]
-    [TestCase("died AND age > 80", 6, "needs & or |")]
+    [TestCase("died AND age > 80", 6, "needs an operator")]
+    [TestCase("age", 1, "not true or false")]
+    [TestCase("is.na(sqrt(age - 80.5))", 7, "needs a column")]
     [TestCase("(died", 6, "but ends")]
     public void A_refusal_points_at_its_place(string filter, int character, string cause)
     {
@@ -79,11 +81,11 @@ public sealed class RowFilterTests
             }
             catch (FaultException e)
             {
-                return e.Faults is [{ Number: FaultNumber.FilterRefused }];
+                return e.Faults is [{ Number: FaultNumber.ExpressionRefused }];
             }
         }, iter: 5000);
 
     private static string Apply(string filter) => string.Concat(RowFilter
-        .Parse(filter, name => Array.Find(Dictionary, column => column.Name == name))
+        .Parse(filter, new DataDictionary(Dictionary))
         .Apply(new Records(Patients, [0, 1, 2, 3], [0, 1, 2, 3])).Rows);
 }

@@ -103,7 +103,7 @@ public static partial class OperatorPalette
 
     private static string DescribeMethod(JobPlan plan)
     {
-        if (plan.Model.Kind == ModelKind.None)
+        if (plan.IsSum)
             return $"Analysis: {plan.Analysis}";
         if (plan.IsExactFit)
             return "An exact fit, with all of its hospitals in each round";

@@ -340,7 +340,7 @@ public static class RoundReport
     /// </summary>
     public static string Progress(Scheduling.JobView job, DateTimeOffset now)
     {
-        if (job is not { Progress: { } progress, Plan: { Model.Kind: not ModelKind.None } plan })
+        if (job is not { Progress: { } progress, Plan: { IsSum: false } plan })
             return "";
         var each = progress.PerRound == TimeSpan.Zero ? "" : $", {Seconds(progress.PerRound)} a round";
         // An exact fit stops at convergence, far below its limit.

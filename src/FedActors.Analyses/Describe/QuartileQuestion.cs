@@ -1,0 +1,115 @@
+//  Quartiles from two histograms
+//      A quartile lies between two neighbouring values, as in R's quantile(type = 7). The first histogram shows the
+//      bins of these values. The second divides those bins at up to 100 round numbers, each with a bin of its own.
+//  Error:    none if both values are such round numbers. Otherwise less than a tenth of the first bin's width,
+//            which is a hundredth of a standard deviation near the mean. The result states the bound.
+
+using System.Collections.Immutable;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>A column of numbers in one group of patients, or in all.</summary>
+/// <param name="Deviation">With n - 1.</param>
+/// <param name="Quartiles">The lower quartile, the median and the upper quartile; NaN if one is not known.</param>
+/// <param name="QuartileError">No quartile is further from that of the pooled rows. 0: all three are exact.</param>
+internal sealed record NumberSummary(double Known, double Mean, double Deviation, double[] Quartiles, double QuartileError);
+
+/// <summary>Asks for the moments of one group, and for fine counts around its quartiles.</summary>
+/// <param name="Target">Divides the records into groups; null to count all of them.</param>
+/// <param name="Group">The place of the group in <paramref name="Target"/>.</param>
+/// <param name="Centre">Near the mean.</param>
+internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, double Centre) : Question
+{
+    private const int MostParts = 100;
+    private const int SumAt = 0, SquaresAt = Digits.OfReal, CountsAt = 2 * Digits.OfReal;
+
+    private static readonly double[] Shares = [0.25, 0.5, 0.75];
+
+    public override int Length => CountsAt + Column.Groups;
+
+    internal override IEnumerable<string> Columns => [Column.Input.Column];
+
+    /// <summary>An axis that divides the bins of the quartiles further.</summary>
+    /// <param name="counts">The group's records in each bin of the axis, without the missing ones.</param>
+    public static Axis Refine(Axis axis, ImmutableArray<long> counts)
+    {
+        var ranks = Shares.Select(share => share * (counts.Sum() - 1)).SelectMany(ListNeighbours);
+        var bins = ranks.Select(rank => FindBin([.. counts.Select(count => (double)count)], rank).Bin).Distinct();
+        var edges = bins.Where(bin => bin > 0 && bin < axis.Edges.Length)
+            .SelectMany(bin => Divide(axis.Edges[bin - 1], axis.Edges[bin]));
+        return axis with { Edges = [.. edges.Append(axis.Edges[0]).Distinct().Order()] };
+    }
+
+    public override void Count(Records records, Span<double> into)
+    {
+        var column = records.Table.Find(Column.Input.Column)!;
+        var target = Target is null ? null : records.Table.Find(Target.Input.Column)!;
+        LongSum sum = default, squares = default;
+        foreach (var row in records.Rows.Where(row => Target is null || Target.GroupOf(target!, row) == Group))
+        {
+            var bin = Column.GroupOf(column, row);
+            into[CountsAt + bin]++;
+            if (bin == Column.Groups - 1)
+                continue;
+            sum.Add(column.Number(row) - Centre);
+            squares.AddSquare(column.Number(row) - Centre);
+        }
+        Digits.AddReal(into[SumAt..], sum);
+        Digits.AddReal(into[SquaresAt..], squares);
+    }
+
+    public NumberSummary Read(ReadOnlySpan<double> sums)
+    {
+        var counts = sums[CountsAt..(Length - 1)].ToArray();
+        var known = counts.Sum();
+        var variance = Digits.Variance((long)known, sums[SumAt..], sums[SquaresAt..]) * known / (known - 1);
+        var quartiles = Array.ConvertAll(Shares, share => Interpolate(counts, share * (known - 1)));
+        return new NumberSummary(known, Centre + Digits.Real(sums[SumAt..]) / known, Math.Sqrt(Math.Max(0, variance)),
+            [.. quartiles.Select(quartile => quartile.Value)], quartiles.Max(quartile => quartile.Error));
+    }
+
+    private static double[] ListNeighbours(double rank) => [Math.Floor(rank), Math.Ceiling(rank)];
+
+    // The bin of the value with this rank, from 0, and the value's place within the bin, from 0 to 1.
+    private static (int Bin, double Place) FindBin(double[] counts, double rank)
+    {
+        var bin = 0;
+        for (; bin < counts.Length - 1 && rank >= counts[bin]; bin++)
+            rank -= counts[bin];
+        return (bin, (rank + 0.5) / counts[bin]);
+    }
+
+    // Each round number in the range gets a bin of its own, because measurements are written with few digits.
+    private static IEnumerable<double> Divide(double from, double to)
+    {
+        var exponent = -15;
+        while (exponent < 22 && PortableMath.Raise(10, exponent) * MostParts < to - from)
+            exponent++;
+        var power = PortableMath.Raise(10, Math.Abs(exponent));
+        var first = Math.Floor(exponent < 0 ? from * power : from / power);
+        var numbers = Enumerable.Range(0, MostParts + 2).Select(k => exponent < 0 ? (first + k) / power : (first + k) * power)
+            .Where(number => number >= from && number < to);
+        return numbers.SelectMany(number => (double[])[number, Math.BitIncrement(number)]).Append(from).Append(to);
+    }
+
+    private (double Value, double Error) Interpolate(double[] counts, double rank)
+    {
+        var (below, above) = (Estimate(counts, Math.Floor(rank)), Estimate(counts, Math.Ceiling(rank)));
+        var share = rank - Math.Floor(rank);
+        return (below.Value + share * (above.Value - below.Value), below.Error + share * (above.Error - below.Error));
+    }
+
+    private (double Value, double Error) Estimate(double[] counts, double rank)
+    {
+        var (bin, place) = FindBin(counts, rank);
+        if (bin == 0 || bin == Column.Edges.Length)
+            return (double.NaN, 0);
+        var from = Column.Edges[bin - 1];
+        var to = Column.Edges[bin];
+        if (to == Math.BitIncrement(from))
+            return (from, 0);
+        return (from + place * (to - from), Math.Max(place, 1 - place) * (to - from));
+    }
+}

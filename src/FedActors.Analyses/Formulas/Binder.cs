@@ -1,0 +1,275 @@
+//  From syntax to values
+//      A comparison has a declared column on one side. The other side is a declared value, or a multiple of the
+//      column's step. Knots are such multiples too. So a job cannot aim a cut at one measurement.
+//  Missing:  as in R. "false & missing" is false, "true | missing" is true, and a missing value is in no list.
+
+using System.Globalization;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Analyses.Formulas;
+
+/// <summary>Checks syntax against a dictionary, and turns it into an <see cref="Expression"/>. Every method throws
+/// FA-1070 with the place of a fault.</summary>
+internal sealed class Binder(Source source, DataDictionary dictionary)
+{
+    private const int MostLevels = 50;
+
+    private static readonly Dictionary<string, Func<double, double>> Functions = new()
+    {
+        ["log"] = Math.Log,
+        ["log2"] = Math.Log2,
+        ["log10"] = Math.Log10,
+        ["sqrt"] = Math.Sqrt,
+        ["exp"] = Math.Exp,
+        ["abs"] = Math.Abs,
+        ["plogis"] = x => 1 / (1 + Math.Exp(-x)),
+        ["qlogis"] = p => Math.Log(p / (1 - p)),
+    };
+
+    // Each sign, and the sign that means the same if the two sides change places.
+    private static readonly Dictionary<string, string> Mirrored = new()
+    {
+        ["=="] = "==",
+        ["!="] = "!=",
+        ["<"] = ">",
+        ["<="] = ">=",
+        [">"] = "<",
+        [">="] = "<=",
+    };
+
+    public Source Source => source;
+
+    public Expression Bind(Syntax syntax) =>
+        (syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax)) with { Name = $"{syntax}" };
+
+    /// <summary>An expression that arithmetic can use: anything but a category.</summary>
+    public Expression BindNumber(Syntax syntax)
+    {
+        var expression = Bind(syntax);
+        if (expression.Kind == ValueKind.Category)
+            throw source.Refuse(syntax, $"'{syntax}' is a category, but a number is needed here.",
+                $"Compare it with a value: {syntax} == '{expression.Levels.LastOrDefault()}'.");
+        return expression;
+    }
+
+    public Expression BindCondition(Syntax syntax)
+    {
+        var expression = Bind(syntax);
+        return expression.IsYesOrNo ? expression : throw source.Refuse(syntax, $"'{syntax}' is not true or false.");
+    }
+
+    /// <summary>An expression with levels. The levels of a number are the multiples of its step.</summary>
+    public Expression BindCategory(Syntax syntax) => MakeCategory(Bind(syntax), syntax.At);
+
+    /// <inheritdoc cref="BindCategory"/>
+    /// <param name="at">The expression's place in the text.</param>
+    public Expression MakeCategory(Expression expression, int at)
+    {
+        if (expression.Kind == ValueKind.Boolean)
+            return expression with { Kind = ValueKind.Category, Levels = ["0", "1"], Column = null };
+        if (expression.Kind != ValueKind.Number)
+            return expression;
+        var values = Cuts.ListValues(expression.Column, MostLevels) ?? throw source.Refuse(at,
+            $"'{expression.Name}' is a number, but a category is needed here.",
+            "Compare it with a value, as in I(age >= 80). Or declare it with a range of at most "
+            + $"{MostLevels} steps, or as a category.");
+        var levels = Expression.Combine(ValueKind.Category,
+            value => double.IsNaN(value[0]) ? double.NaN : Array.IndexOf(values, value[0]), expression);
+        return levels with { Name = expression.Name, Levels = [.. values.Select(value => NumberText.Of(value))] };
+    }
+
+    public DeclaredColumn BindColumn(Syntax syntax)
+    {
+        if (!syntax.IsName)
+            throw source.Refuse(syntax, $"The text needs a column here, but has '{syntax}'.");
+        var name = syntax.Token.Text;
+        if (dictionary.Find(name) is { Type: not ColumnType.File } column)
+            return column;
+        if (DataDictionary.IsReserved(name))
+            throw source.Refuse(syntax, $"'{name}' has a special meaning, and no job can read it.",
+                "To compare patients only within their hospital, add strata(hospital) to a formula. For an estimate "
+                + "of each hospital, set by-hospital = on.");
+        var nearest = NearestName.Of(name, dictionary.Entries.Select(entry => entry.Name));
+        throw source.Refuse(syntax, $"The dictionary declares no number, category or boolean '{name}'.",
+            nearest is null ? null : $"Did you mean '{nearest}'?");
+    }
+
+    /// <summary>Reads <c>ns(column, knots = c(...), Boundary.knots = c(low, high))</c>.</summary>
+    public (Expression Input, NaturalSpline Spline) BindSpline(Syntax call)
+    {
+        const string Form = "Write ns(age, knots = c(60, 75), Boundary.knots = c(40, 90)). Knots cannot follow from "
+            + "the patients, so df is not supported.";
+        var labels = call.Arguments.Select(argument => argument.Label).ToList();
+        if (labels is not (["", "knots", "Boundary.knots"] or ["", "Boundary.knots", "knots"]))
+            throw source.Refuse(call, "A spline needs a column, knots and Boundary.knots.", Form);
+        var column = BindColumn(call.Arguments[0]);
+        var knots = ReadKnots(call.Arguments[labels.IndexOf("knots")]);
+        var ends = ReadKnots(call.Arguments[labels.IndexOf("Boundary.knots")]);
+        if (ends is not [var low, var high] || knots[0] <= low || knots[^1] >= high)
+            throw source.Refuse(call, "The knots must lie between two different Boundary.knots.", Form);
+        if (knots.Length > NaturalSpline.MostKnots || knots.Distinct().Count() < knots.Length)
+            throw source.Refuse(call, $"A spline has up to {NaturalSpline.MostKnots} different knots.", Form);
+        return (Expression.Read(column) with { HasArithmetic = true }, new NaturalSpline(low, knots, high));
+
+        double[] ReadKnots(Syntax list) => [.. ListItems(list).Select(knot => ReadCut(column, knot)).Order()];
+    }
+
+    /// <summary>The arguments of a call, if there are so many and none has a name.</summary>
+    public Syntax[] RequireArguments(Syntax call, int count)
+    {
+        if (call.Arguments.Length != count || call.Arguments.Any(argument => argument.Label.Length > 0))
+            throw source.Refuse(call, $"{call.Token.Text}() takes {count} value{(count == 1 ? "" : "s")}, without a "
+                + "name. To compare, write ==.");
+        return [.. call.Arguments];
+    }
+
+    private Expression BindLeaf(Syntax leaf)
+    {
+        if (leaf.Token.Kind == TokenKind.Text)
+            throw source.Refuse(leaf, $"The value {leaf} can only be compared with a category.");
+        if (leaf is { IsName: true, Token.Text: not "NA" })
+            return Expression.Read(BindColumn(leaf));
+        var constant = leaf.IsName ? double.NaN : double.Parse(leaf.Token.Text, CultureInfo.InvariantCulture);
+        if (double.IsInfinity(constant))
+            throw source.Refuse(leaf, $"{leaf.Token.Text} is too large.");
+        return Expression.Combine(ValueKind.Number, _ => constant);
+    }
+
+    private Expression BindCall(Syntax call) => call.Token.Text switch
+    {
+        "(" or "I" => Bind(RequireArguments(call, 1)[0]),
+        "factor" or "as.factor" => BindCategory(RequireArguments(call, 1)[0]),
+        "is.na" => BindIsMissing(call),
+        "ifelse" => BindChoice(call),
+        "[" => BindSplineColumn(call),
+        "%in%" => BindList(call),
+        "!" => BindCondition(RequireArguments(call, 1)[0]).Test(value => value == 0),
+        "&" => BindLogic(call, decisive: 0),
+        "|" => BindLogic(call, decisive: 1),
+        "+" when call.Arguments.Length == 1 => Compute(call, 1, x => x[0]),
+        "-" when call.Arguments.Length == 1 => Compute(call, 1, x => -x[0]),
+        "+" => Compute(call, 2, x => x[0] + x[1]),
+        "-" => Compute(call, 2, x => x[0] - x[1]),
+        "*" => Compute(call, 2, x => x[0] * x[1]),
+        "/" => Compute(call, 2, x => x[0] / x[1]),
+        "^" => Compute(call, 2, x => Math.Pow(x[0], x[1])),
+        var sign when Mirrored.ContainsKey(sign) => BindComparison(call),
+        var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
+        var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
+            $"Functions of a row are: I, factor, is.na, ifelse, {string.Join(", ", Functions.Keys)}. In a formula, ns, "
+            + "offset and strata are terms of their own."),
+    };
+
+    private Expression Compute(Syntax call, int arguments, Func<double[], double> function)
+    {
+        var parts = Array.ConvertAll(RequireArguments(call, arguments), BindNumber);
+        return Expression.Combine(ValueKind.Number, function, parts) with { HasArithmetic = true };
+    }
+
+    private Expression BindIsMissing(Syntax call)
+    {
+        var column = Expression.Read(BindColumn(RequireArguments(call, 1)[0]));
+        return Expression.Combine(ValueKind.Condition, value => double.IsNaN(value[0]) ? 1 : 0, column);
+    }
+
+    private Expression BindChoice(Syntax call)
+    {
+        BindCondition(RequireArguments(call, 3)[0]);
+        return Compute(call, 3, x => x[0] switch
+        {
+            1 => x[1],
+            0 => x[2],
+            _ => double.NaN,
+        });
+    }
+
+    private Expression BindSplineColumn(Syntax call)
+    {
+        var arguments = RequireArguments(call, 2);
+        if (!arguments[0].Calls("ns"))
+            throw source.Refuse(call.Token.At, "Only a spline has several columns.");
+        var (input, spline) = BindSpline(arguments[0]);
+        if (!int.TryParse(arguments[1].Token.Text, out var column) || column < 1 || column > spline.Columns)
+            throw source.Refuse(arguments[1], $"The spline has the columns 1 to {spline.Columns}.");
+        return Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
+    }
+
+    // One side with the decisive value decides, even if the other side is missing.
+    private Expression BindLogic(Syntax call, double decisive) => Expression.Combine(ValueKind.Condition, sides =>
+    {
+        if (sides[0] == decisive || sides[1] == decisive)
+            return decisive;
+        return double.IsNaN(sides[0] + sides[1]) ? double.NaN : 1 - decisive;
+    }, Array.ConvertAll(RequireArguments(call, 2), BindCondition));
+
+    private Expression BindComparison(Syntax call)
+    {
+        var sides = RequireArguments(call, 2);
+        var sign = call.Token.Text;
+        if (!sides[0].IsName && sides[1].IsName)
+        {
+            Array.Reverse(sides);
+            sign = Mirrored[sign];
+        }
+        var column = BindColumn(sides[0]);
+        if (column.Type != ColumnType.Number && sign is not ("==" or "!="))
+            throw source.Refuse(sides[1], $"'{column.Name}' is not a number, so its values have no order.",
+                "Use ==, != or %in%.");
+        var constant = ReadValue(column, sides[1]);
+        return Expression.Read(column).Test(value => sign switch
+        {
+            "==" => value == constant,
+            "!=" => value != constant,
+            "<" => value < constant,
+            "<=" => value <= constant,
+            ">" => value > constant,
+            _ => value >= constant,
+        });
+    }
+
+    private Expression BindList(Syntax call)
+    {
+        var sides = RequireArguments(call, 2);
+        var column = BindColumn(sides[0]);
+        var values = ListItems(sides[1]).Select(item => ReadValue(column, item)).ToHashSet();
+        return Expression.Combine(ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.Read(column));
+    }
+
+    // A single value is a list too.
+    private Syntax[] ListItems(Syntax list) =>
+        list.Calls("c") ? RequireArguments(list, Math.Max(1, list.Arguments.Length)) : [list];
+
+    private double ReadValue(DeclaredColumn column, Syntax value)
+    {
+        if (column.Type == ColumnType.Number)
+            return ReadCut(column, value);
+        var text = value.IsCall ? $"{value}" : value.Token.Text;
+        if (column.Type == ColumnType.Boolean)
+            return text switch
+            {
+                "TRUE" or "true" or "1" => 1,
+                "FALSE" or "false" or "0" => 0,
+                _ => throw source.Refuse(value, $"The text needs TRUE or FALSE here, but has '{text}'."),
+            };
+        if (value.IsName)
+            throw source.Refuse(value, $"The text needs a value in quotes here, but has '{text}'.");
+        if (!column.Values.Contains(text))
+            throw source.Refuse(value, $"'{text}' is not a declared value of '{column.Name}'.",
+                $"The values are: {string.Join(", ", column.Values)}.");
+        return column.Values.IndexOf(text);
+    }
+
+    private double ReadCut(DeclaredColumn column, Syntax value)
+    {
+        var isNegative = value.Calls("-") && value.Arguments.Length == 1;
+        var digits = isNegative ? value.Arguments[0] : value;
+        if (digits.Token.Kind != TokenKind.Number)
+            throw source.Refuse(value, $"The text needs a number here, but has '{value with { Label = "" }}'.");
+        var text = isNegative ? $"-{digits.Token.Text}" : digits.Token.Text;
+        if (Cuts.Check(column, text) is { } objection)
+            throw source.Refuse(value, objection.What, objection.Fix);
+        return Cuts.Read(text);
+    }
+}

@@ -1,0 +1,125 @@
+//  The columns of a model, as R's model.matrix makes them
+//      A number is one column, and a spline has several. A category has one column for each level but the first
+//      (treatment contrasts). It has one for every level if no earlier term holds the rest of its term, or if it is
+//      the first category of a model without an intercept. In a product, the first variable changes fastest.
+//  Source:   Chambers, Hastie, "Statistical Models in S", 1992, ch. 2.4.
+
+using System.Collections.Immutable;
+using FedActors.Analyses.Tables;
+
+namespace FedActors.Analyses.Formulas;
+
+/// <summary>One factor of a column.</summary>
+/// <param name="Index">The level of a category, or the basis function of a spline, from 0.</param>
+internal sealed record DesignFactor(Variable Variable, int Index)
+{
+    public string Name => Variable switch
+    {
+        { HasLevels: true } => Variable.Name + Variable.Value.Levels[Index],
+        { Spline: not null } => $"{Variable.Name}{Index + 1}",
+        _ => Variable.Name,
+    };
+
+    /// <summary>An expression with the factor's value.</summary>
+    public string Code => Variable switch
+    {
+        { Spline: not null } => $"{Variable.Name}[, {Index + 1}]",
+        { HasLevels: false } => Variable.Name,
+        { Value.Kind: ValueKind.Condition } => Index == 1 ? Variable.Name : $"(!{Variable.Name})",
+        _ => $"({Design.WriteMembership(Variable, [Index])})",
+    };
+}
+
+/// <summary>One column of a model: the product of its factors.</summary>
+/// <param name="Term">Null for the intercept.</param>
+internal sealed record DesignColumn(Term? Term, ImmutableArray<DesignFactor> Factors)
+{
+    public const string Intercept = "(Intercept)";
+
+    public string Name => Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
+}
+
+/// <summary>Turns rows into the columns of a formula.</summary>
+internal sealed class Design
+{
+    // A product can overflow. A sum of such numbers is refused as too large.
+    private const double Largest = 1e100;
+
+    private readonly Func<Variable, ImmutableArray<int>> _levelsOf;
+
+    /// <param name="hasOtherIntercept">Whether strata take the place of the intercept.</param>
+    /// <param name="levelsOf">The levels of a category that patients have.</param>
+    public Design(Formula formula, bool hasOtherIntercept, Func<Variable, ImmutableArray<int>> levelsOf)
+    {
+        _levelsOf = levelsOf;
+        HasIntercept = formula.HasIntercept && !hasOtherIntercept;
+        var columns = new List<DesignColumn>(HasIntercept ? [new DesignColumn(null, [])] : []);
+        var spansIntercept = formula.HasIntercept || hasOtherIntercept;
+        foreach (var (place, term) in formula.Terms.Index())
+        {
+            IEnumerable<ImmutableArray<DesignFactor>> products = [[]];
+            foreach (var variable in term.Variables)
+            {
+                var rest = term.Variables.Except([variable]).ToList();
+                var hasRest = formula.Terms[..place].Any(earlier => !rest.Except(earlier.Variables).Any());
+                var hasReference = spansIntercept && (rest.Count == 0 || hasRest);
+                spansIntercept |= variable.HasLevels;
+                var before = products;
+                products = ListFactors(variable, hasReference).SelectMany(next => before.Select(one => one.Add(next)));
+            }
+            columns.AddRange(products.Select(factors => new DesignColumn(term, factors)));
+        }
+        Columns = [.. columns];
+    }
+
+    /// <summary>Whether the first column is the intercept.</summary>
+    public bool HasIntercept { get; }
+
+    public ImmutableArray<DesignColumn> Columns { get; }
+
+    /// <summary>A condition that holds for these levels of a category.</summary>
+    public static string WriteMembership(Variable variable, IEnumerable<int> levels)
+    {
+        var value = variable.Value;
+        var isText = value.Column is not null;
+        var names = levels.Select(level => isText ? Syntax.QuoteText(value.Levels[level]) : value.Levels[level]);
+        var column = Syntax.QuoteName(value.Columns[0]);
+        return names.ToList() is [var only] ? $"{column} == {only}" : $"{column} %in% c({string.Join(", ", names)})";
+    }
+
+    /// <summary>All columns of these records, row after row.</summary>
+    /// <param name="records">They have a value in every variable.</param>
+    public double[] Evaluate(Records records)
+    {
+        var width = Columns.Length;
+        var matrix = new double[checked(records.Rows.Length * width)];
+        Array.Fill(matrix, 1);
+        var factors = Columns.Index().SelectMany(column => column.Item.Factors.Select(one => (column.Index, one)));
+        foreach (var uses in factors.GroupBy(use => use.one.Variable))
+        {
+            var variable = uses.Key;
+            var places = uses.ToList();
+            foreach (var (row, value) in variable.Value.Evaluate(records).Index())
+            {
+                var basis = variable.Spline?.Evaluate(value);
+                foreach (var (column, factor) in places)
+                {
+                    var number = basis?[factor.Index] ?? value;
+                    if (variable.HasLevels)
+                        number = value == factor.Index ? 1 : 0;
+                    ref var cell = ref matrix[row * width + column];
+                    cell = Math.Clamp(cell * number, -Largest, Largest);
+                }
+            }
+        }
+        return matrix;
+    }
+
+    private List<DesignFactor> ListFactors(Variable variable, bool hasReference)
+    {
+        var indices = variable.HasLevels
+            ? _levelsOf(variable).Skip(hasReference ? 1 : 0)
+            : Enumerable.Range(0, variable.Spline?.Columns ?? 1);
+        return [.. indices.Select(index => new DesignFactor(variable, index))];
+    }
+}

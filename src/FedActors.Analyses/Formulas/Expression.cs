@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Formulas;
+
+/// <summary>What the values of an expression mean.</summary>
+internal enum ValueKind
+{
+    Number,
+
+    /// <summary>A column of yes and no. It counts as 1 or 0, and keeps its plain name in a model.</summary>
+    Boolean,
+
+    /// <summary>The result of a comparison: 1 or 0. A model treats it as a category, as R does.</summary>
+    Condition,
+
+    /// <summary>The number of a level, from 0.</summary>
+    Category,
+}
+
+/// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is the result of an
+/// arithmetic error.</summary>
+/// <param name="Bind">Gives the value as a function of a row's number. The table follows the dictionary.</param>
+internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> Bind)
+{
+    /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
+    public const double NoLevel = -1;
+
+    /// <summary>The expression as R writes it.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>Why a row without a value is left out; null to name the expression.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>The names of the values of a category or a condition; else empty.</summary>
+    public ImmutableArray<string> Levels { get; init; } = [];
+
+    /// <summary>The columns that it reads, as the dictionary spells them.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
+    /// <summary>The declaration, if the expression is only a column.</summary>
+    public DeclaredColumn? Column { get; init; }
+
+    /// <summary>Whether it computes with columns. Arithmetic can single out a patient, so an officer reads it.
+    /// </summary>
+    public bool HasArithmetic { get; init; }
+
+    public bool IsYesOrNo => Kind is ValueKind.Boolean or ValueKind.Condition;
+
+    /// <summary>A declared column. The type must not be file.</summary>
+    public static Expression Read(DeclaredColumn declared)
+    {
+        var expression = declared.Type switch
+        {
+            ColumnType.Category => new Expression(ValueKind.Category, table => BindLevels(table, declared)),
+            ColumnType.Boolean => new Expression(ValueKind.Boolean, table => table.Find(declared.Name)!.Number),
+            _ => new Expression(ValueKind.Number, table => table.Find(declared.Name)!.Number),
+        };
+        return expression with
+        {
+            Name = Syntax.QuoteName(declared.Name),
+            Levels = declared.Values,
+            Columns = [declared.Name],
+            Column = declared,
+        };
+    }
+
+    /// <summary>A function of other expressions. A result that is not finite is missing.</summary>
+    /// <param name="compute">Gets one value of each part.</param>
+    public static Expression Combine(ValueKind kind, Func<double[], double> compute, params Expression[] parts)
+    {
+        return new Expression(kind, Bind)
+        {
+            Levels = kind == ValueKind.Condition ? ["FALSE", "TRUE"] : [],
+            Columns = [.. parts.SelectMany(part => part.Columns).Distinct()],
+            HasArithmetic = parts.Any(part => part.HasArithmetic),
+        };
+
+        Func<int, double> Bind(Table table)
+        {
+            var readers = Array.ConvertAll(parts, part => part.Bind(table));
+            var values = new double[parts.Length];
+            return row =>
+            {
+                for (var k = 0; k < values.Length; k++)
+                    values[k] = readers[k](row);
+                var result = compute(values);
+                return double.IsFinite(result) ? result : double.NaN;
+            };
+        }
+    }
+
+    /// <summary>A condition on this value. It is missing where the value is.</summary>
+    public Expression Test(Func<double, bool> holds) => Combine(ValueKind.Condition, values =>
+    {
+        if (double.IsNaN(values[0]))
+            return double.NaN;
+        return holds(values[0]) ? 1 : 0;
+    }, this);
+
+    /// <summary>The values of some rows, in their order.</summary>
+    public double[] Evaluate(Records records) => [.. records.Rows.Select(Bind(records.Table))];
+
+    private static Func<int, double> BindLevels(Table table, DeclaredColumn declared)
+    {
+        var column = table.Find(declared.Name)!;
+        var levels = declared.Values.Index().DistinctBy(level => level.Item)
+            .ToDictionary(level => level.Item, level => (double)level.Index);
+        return row => column.Text(row) is { } word ? levels.GetValueOrDefault(word, NoLevel) : double.NaN;
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace FedActors.Analyses.Formulas;
+
+/// <summary>A name, a constant or a call, as it was written. As in R, operators and brackets are calls.</summary>
+/// <param name="Token">The name or constant itself, or the function or operator of a call.</param>
+internal sealed partial record Syntax(Token Token)
+{
+    public bool IsCall { get; private init; }
+
+    public ImmutableArray<Syntax> Arguments { get; private init; } = [];
+
+    /// <summary>The name of an argument, such as <c>knots</c>; empty if it has none.</summary>
+    public string Label { get; init; } = "";
+
+    /// <summary>The length of the longest path to a leaf. Code that walks the tree recurses this deep.</summary>
+    public int Height { get; private init; } = 1;
+
+    /// <summary>The place of the first character, from 0.</summary>
+    public int At => IsCall && Arguments is [var first, ..] ? Math.Min(Token.At, first.At) : Token.At;
+
+    public bool IsName => !IsCall && Token.Kind == TokenKind.Name;
+
+    public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments) => new(function)
+    {
+        IsCall = true,
+        Arguments = arguments,
+        Height = 1 + arguments.Select(argument => argument.Height).DefaultIfEmpty().Max(),
+    };
+
+    /// <summary>A column's name as R writes it in a formula.</summary>
+    public static string QuoteName(string name) => PlainName().IsMatch(name) ? name : $"`{name}`";
+
+    /// <summary>A value of a category as a constant.</summary>
+    public static string QuoteText(string text) => text.Contains('"') ? $"'{text}'" : $"\"{text}\"";
+
+    public bool Calls(string function) => IsCall && Token.Text == function;
+
+    /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
+    public override string ToString()
+    {
+        var text = IsCall ? WriteCall() : WriteLeaf();
+        return Label.Length == 0 ? text : $"{Label} = {text}";
+    }
+
+    private string WriteLeaf() => Token.Kind switch
+    {
+        TokenKind.Name => QuoteName(Token.Text),
+        TokenKind.Text => QuoteText(Token.Text),
+        _ => WriteNumber(double.Parse(Token.Text, CultureInfo.InvariantCulture)),
+    };
+
+    private string WriteCall() => (Token.Text, Arguments) switch
+    {
+        _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", Arguments)})",
+        ("(", [var inner]) => $"({inner})",
+        ("[", [var matrix, var column]) => $"{matrix}[, {column}]",
+        (var sign, [var only]) => $"{sign}{only}",
+        ("/" or "^" or ":", _) => string.Join(Token.Text, Arguments),
+        _ => string.Join($" {Token.Text} ", Arguments),
+    };
+
+    // R writes up to 15 digits, with an exponent only if that is shorter.
+    private static string WriteNumber(double number)
+    {
+        var scientific = number.ToString("0.##############e+00", CultureInfo.InvariantCulture);
+        var plain = number.ToString("0.##############################", CultureInfo.InvariantCulture);
+        var isLost = number is > 0 and < 1e-15;
+        return plain.Length <= scientific.Length && !isLost ? plain : scientific;
+    }
+
+    [GeneratedRegex(@"^\p{L}[\w.]*\z")]
+    private static partial Regex PlainName();
+}

@@ -1,0 +1,82 @@
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Tables;
+
+namespace FedActors.Analyses.Groups;
+
+/// <summary>
+/// The groups of patients that an outcome or a term tells apart: all combinations of its variables' classes. The
+/// classes of a category are its levels, and those of a spline lie between its knots. A number has the classes "not 1"
+/// and "not 0". For yes and no, these are the two sides. Otherwise they show if only a few patients differ from 0.
+/// </summary>
+/// <param name="Key">The key of the job that asks for these groups.</param>
+internal sealed record Grouping(string Key, params Variable[] Variables)
+{
+    public string Name => new Term(Variables).Name;
+
+    /// <summary>The number of groups. A double cannot overflow.</summary>
+    public double Cells => Variables.Aggregate(1.0, (cells, variable) => cells * CountClasses(variable));
+
+    /// <summary>The patients of each group. The class of the last variable changes fastest.</summary>
+    public double[] Count(Records records)
+    {
+        var counter = new PatientCounter((int)Cells);
+        var values = Array.ConvertAll(Variables, variable => variable.Value.Evaluate(records));
+        for (var i = 0; i < records.Rows.Length; i++)
+            Add(i, place: 0, cell: 0);
+        return counter.Counts;
+
+        void Add(int i, int place, int cell)
+        {
+            if (place == Variables.Length)
+            {
+                counter.Add(cell, records.Patients[i]);
+                return;
+            }
+            var variable = Variables[place];
+            var value = values[place][i];
+            var first = cell * CountClasses(variable);
+            if (variable.HasLevels)
+                Add(i, place + 1, first + (int)Math.Max(0, value));
+            else if (variable.Spline is { } spline)
+                Add(i, place + 1, first + spline.InnerKnots.Count(knot => knot < value));
+            else
+                AddSides(value, side => Add(i, place + 1, first + side));
+        }
+    }
+
+    /// <summary>The patients of a group, in words that follow "patients have".</summary>
+    public string Describe(int cell) => string.Join(" and ", Variables.Zip(Split(cell), Describe));
+
+    /// <summary>The class of each variable in a group.</summary>
+    public int[] Split(int cell)
+    {
+        var classes = new int[Variables.Length];
+        for (var k = classes.Length - 1; k >= 0; k--)
+            cell = Math.DivRem(cell, CountClasses(Variables[k]), out classes[k]);
+        return classes;
+    }
+
+    private static void AddSides(double value, Action<int> add)
+    {
+        if (value != 1)
+            add(ColumnSizes.No);
+        if (value != 0)
+            add(ColumnSizes.Yes);
+    }
+
+    private static int CountClasses(Variable variable) =>
+        variable.HasLevels ? variable.Value.Levels.Length : variable.Spline?.Columns ?? 2;
+
+    private static string Describe(Variable variable, int index)
+    {
+        if (variable.HasLevels)
+            return $"{variable.Name} = {variable.Value.Levels[index]}";
+        if (variable.Spline is { InnerKnots: var knots })
+        {
+            var from = index > 0 ? $" above {knots[index - 1]}" : "";
+            var to = index < knots.Length ? $" up to {knots[index]}" : "";
+            return $"{variable.Value.Columns[0]}{from}{to}";
+        }
+        return variable.Value.IsYesOrNo ? $"{variable.Name} = {index}" : $"{variable.Name} other than {1 - index}";
+    }
+}

@@ -1,0 +1,15 @@
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Groups;
+
+/// <summary>A part of a job that asks nothing. It only publishes what other parts have found.</summary>
+internal sealed class Publication(Disclosure limits, Func<State, JobResult, JobResult> publish) : IAnalysis
+{
+    public Disclosure Limits => limits;
+
+    public Step? NextStep(State state) => null;
+
+    public State Fold(State state, OpenSum sum) => state;
+
+    public JobResult Finish(State state, JobResult result) => publish(state, result);
+}

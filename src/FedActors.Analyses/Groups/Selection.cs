@@ -1,0 +1,115 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+
+namespace FedActors.Analyses.Groups;
+
+/// <summary>A row is left out unless the condition is true.</summary>
+internal sealed record RowRule(string Reason, Expression Keeps);
+
+/// <summary>The job ends if the condition is true for a row that it uses.</summary>
+internal sealed record ValueRule(Expression IsWrong, Fault Fault);
+
+/// <summary>Which of the filtered rows an analysis uses, and which groups of patients its sums tell apart. As in R, a
+/// row needs a value in every expression.</summary>
+internal sealed class Selection
+{
+    private const int MostCells = 20_000;
+
+    private readonly List<Expression> _needed = [];
+    private readonly List<RowRule> _rowRules = [];
+    private readonly List<ValueRule> _valueRules = [];
+    private readonly List<Grouping> _groupings = [];
+
+    public IReadOnlyList<Expression> Needed => _needed;
+
+    /// <summary>In order. The first rule that a row breaks is its reason.</summary>
+    public IReadOnlyList<RowRule> RowRules => _rowRules;
+
+    public IReadOnlyList<ValueRule> ValueRules => _valueRules;
+
+    public IReadOnlyList<Grouping> Groupings => _groupings;
+
+    /// <summary>Is true for a row with an event; null if the outcome is no event.</summary>
+    public Expression? Event { get; set; }
+
+    public ImmutableArray<string> Columns => [.. _needed.SelectMany(value => value.Columns).Distinct()];
+
+    /// <param name="key">The key of the job that reads these values.</param>
+    public void Need(string key, params IEnumerable<Expression> values)
+    {
+        foreach (var value in values.Where(value => !_needed.Exists(known => known.Name == value.Name)))
+        {
+            _needed.Add(value);
+            Keep(value.Reason ?? $"no value in '{value.Name}'", value.Test(_ => true));
+            if (value.Kind == ValueKind.Category)
+                Refuse(value.Test(level => level == Expression.NoLevel), key,
+                    $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
+                    "Use it as a number, or correct the step in the dictionary.");
+        }
+    }
+
+    /// <summary>Needs the right side of a formula, and counts the groups of each of its terms.</summary>
+    public void Need(Formula formula)
+    {
+        var key = formula.Binder.Source.Key;
+        Need(key, formula.Inputs);
+        foreach (var variable in formula.Variables.Concat(formula.Strata))
+            Count(new Grouping(key, variable));
+        foreach (var term in formula.Terms)
+            Count(new Grouping(key, term.Variables));
+    }
+
+    /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
+    public void Need(string key, SurvivalOutcome outcome)
+    {
+        var (start, time, status) = outcome;
+        Need(key, outcome.Values);
+        Keep($"'{time.Name}' is below 0", time.Test(value => value >= 0));
+        if (start is not null)
+            Keep($"'{start.Name}' is not before '{time.Name}'",
+                Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time));
+        Count(new Grouping(key, new Variable(status)));
+        Event = status.Test(level => level > 0);
+    }
+
+    public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
+
+    public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
+        new ValueRule(isWrong, new Fault(FaultNumber.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
+
+    /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
+    public void Count(Grouping grouping)
+    {
+        if (_groupings.Exists(known => known.Name == grouping.Name && known.Cells == grouping.Cells))
+            return;
+        _groupings.Add(grouping);
+        if (_groupings.Sum(one => one.Cells) > MostCells)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
+                $"The formula divides the patients into more than {MostCells} groups.", $"job.{grouping.Key}",
+                "Use fewer interactions, or categories with fewer values."));
+    }
+
+    /// <summary>The rows that the analysis uses.</summary>
+    public Records Apply(JobPatients patients)
+    {
+        var findReason = BindReasons(patients.Train.Table);
+        return patients.Train.Where(row => findReason(row) < 0);
+    }
+
+    /// <summary>Gives the place of the first rule that a row breaks; -1 if it breaks none.</summary>
+    public Func<int, int> BindReasons(Table table)
+    {
+        var rules = _rowRules.ConvertAll(rule => rule.Keeps.Bind(table));
+        return row =>
+        {
+            for (var k = 0; k < rules.Count; k++)
+            {
+                if (rules[k](row) != 1)
+                    return k;
+            }
+            return -1;
+        };
+    }
+}

@@ -1,0 +1,47 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Analyses.Numerics;
+
+/// <summary>Sums of x xᵀ. A matrix is its upper triangle, row after row.</summary>
+internal static class OuterProducts
+{
+    /// <summary>Adds weight × x xᵀ to an upper triangle, or to a diagonal.</summary>
+    public static void Add(ReadOnlySpan<double> x, double weight, Span<double> matrix)
+    {
+        if (matrix.Length == x.Length)
+        {
+            for (var k = 0; k < x.Length; k++)
+                matrix[k] += weight * x[k] * x[k];
+            return;
+        }
+        for (var k = 0; k < x.Length; k++)
+        {
+            if (x[k] == 0)
+                continue;
+            var into = matrix.Slice(PackedUpper.RowStart(x.Length, k), x.Length - k);
+            TensorPrimitives.FusedMultiplyAdd(x[k..], weight * x[k], into, into);
+        }
+    }
+
+    /// <param name="vectors">Each has the length <paramref name="order"/>.</param>
+    public static double[] Sum(IEnumerable<double[]> vectors, int order)
+    {
+        var matrix = new double[PackedUpper.Length(order)];
+        foreach (var vector in vectors)
+            Add(vector, 1, matrix);
+        return matrix;
+    }
+
+    /// <summary>The product of a symmetric matrix and a vector.</summary>
+    public static double[] Multiply(double[] matrix, double[] vector)
+    {
+        var product = new double[vector.Length];
+        for (var i = 0; i < vector.Length; i++)
+        {
+            for (var j = 0; j < vector.Length; j++)
+                product[i] += matrix[PackedUpper.Locate(vector.Length, i, j)] * vector[j];
+        }
+        return product;
+    }
+}

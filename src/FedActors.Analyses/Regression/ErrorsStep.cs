@@ -1,0 +1,129 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>The sums at the estimates.</summary>
+/// <param name="Sums">They have products of scores if the errors are robust.</param>
+internal sealed record FinalSums(FitSums Sums, GlmTotals? Glm, TimeTrend? Trend);
+
+/// <summary>What a generalised linear model needs for its deviances and its checks. Each sum has the rows' weights.
+/// </summary>
+/// <param name="Hospitals">Those with a row.</param>
+/// <param name="NullLoss">The loss of a model without terms.</param>
+/// <param name="Saturated">The log-likelihood of a perfect prediction.</param>
+/// <param name="Pearson">Pearson's chi-square.</param>
+/// <param name="ExcessVariance">The sum of (outcome - mean)² - outcome.</param>
+internal sealed record GlmTotals(
+    double Hospitals, double NullLoss, double Saturated, double Pearson, double ExcessVariance, double SquaredMeans)
+{
+    public const int Length = 6;
+}
+
+/// <summary>The sums of a Cox model's test of proportional hazards. Each event counts with g = log(time).</summary>
+/// <param name="EventsAtZero">Events whose time has no logarithm.</param>
+/// <param name="SecondHessian">With g² instead of g.</param>
+internal sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[] Hessian, double[] SecondHessian);
+
+/// <summary>The last sum of a fit.</summary>
+internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
+{
+    public int Length => ExtrasAt + (method.IsCox ? 1 + method.Columns + 2 * Triangle : GlmTotals.Length);
+
+    private int Triangle => PackedUpper.Length(method.Columns);
+
+    private int ProductsAt => RowCounts.Length + Derivatives.Measure(method.Columns);
+
+    private int ExtrasAt => ProductsAt + (Errors == StandardErrors.Model ? 0 : Triangle);
+
+    private StandardErrors Errors => ChooseErrors(method, fit);
+
+    private double[] Point => fit.Search!.Point;
+
+    /// <summary>The errors that a fit has. Never <see cref="StandardErrors.Usual"/>.</summary>
+    public static StandardErrors ChooseErrors(FitMethod method, Fit fit)
+    {
+        if (method.Errors != StandardErrors.Usual)
+            return method.Errors;
+        return method.IsCox && fit.Moments!.HasFractionalWeights ? StandardErrors.Hc0 : StandardErrors.Model;
+    }
+
+    public double[] Sum(PatientTable rows)
+    {
+        if (rows.Rows == 0)
+            return new double[Length];
+        var prepared = method.Prepare(rows, fit, Point);
+        return
+        [
+            .. RowCounts.Count(rows).ToNumbers(),
+            .. method.Differentiate(prepared, fit, Point).ToNumbers(),
+            .. SumScoreProducts(prepared),
+            .. method.IsCox ? SumTimeTrend(prepared) : SumGlmTotals(rows, prepared),
+        ];
+    }
+
+    public Fit Fold(double[]? totals)
+    {
+        if (totals is null)
+            throw Minimiser.RefuseScale("large");
+        var derivatives = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Columns);
+        var sums = new FitSums(RowCounts.Read(totals), derivatives) { ScoreProducts = totals[ProductsAt..ExtrasAt] };
+        var extras = totals[ExtrasAt..];
+        var finished = fit with { Stage = FitStage.Finished };
+        if (method.IsCox)
+        {
+            var hessians = extras[(1 + method.Columns)..];
+            var trend = new TimeTrend(extras[0], extras[1..^(2 * Triangle)], hessians[..Triangle], hessians[Triangle..]);
+            return finished with { Final = new FinalSums(sums, null, trend) };
+        }
+        var glm = new GlmTotals(extras[0], extras[1], extras[2], extras[3], extras[4], extras[5]);
+        finished = finished with { Final = new FinalSums(sums, glm, null) };
+        return method.IsNegativeBinomial && fit.FirstTheta == 0 ? ThetaStep.Begin(method, finished) : finished;
+    }
+
+    private double[] SumScoreProducts(PatientTable prepared)
+    {
+        if (Errors == StandardErrors.Model)
+            return [];
+        var units = Errors == StandardErrors.Cluster ? prepared : prepared.SeparateRows();
+        if (method.IsCox)
+            return method.CoxModel.SumScoreProducts(Point, units);
+        var scores = Glm.ListScores(method.FindFamily(fit, Point), Point[..method.Columns], units);
+        return OuterProducts.Sum(scores, method.Columns);
+    }
+
+    private double[] SumTimeTrend(PatientTable prepared)
+    {
+        var outcomes = prepared.Outcomes;
+        var atZero = Enumerable.Range(0, prepared.Rows).Count(row => outcomes.Times[row] == 0 && outcomes.Labels[row] == 1);
+        var first = method.CoxModel.WeighByTime(Point, prepared, Transform);
+        var second = method.CoxModel.WeighByTime(Point, prepared, time => Transform(time) * Transform(time));
+        return [atZero, .. first.Gradient, .. first.Hessian, .. second.Hessian];
+
+        static double Transform(double time) => time > 0 ? Math.Log(time) : 0;
+    }
+
+    private double[] SumGlmTotals(PatientTable rows, PatientTable prepared)
+    {
+        var family = method.FindFamily(fit, Point);
+        var nullScore = method.MayCentre ? family.Link(fit.Moments!.NullMean) : 0;
+        double nullLoss = 0, saturated = 0, pearson = 0, excess = 0, squares = 0;
+        for (var row = 0; row < rows.Rows; row++)
+        {
+            var outcome = rows.Labels[row];
+            nullLoss += rows.GetWeight(row) * family.Evaluate(outcome, nullScore + (rows.Offsets?[row] ?? 0)).Loss;
+            saturated += rows.GetWeight(row) * family.Saturate(outcome);
+            var weight = prepared.GetWeight(row);
+            if (family is not Family.Poisson || weight == 0)
+                continue;
+            var mean = family.Predict(prepared.Score(row, Point.AsSpan(0, method.Columns)));
+            var square = (outcome - mean) * (outcome - mean);
+            pearson += mean > 0 ? weight * square / mean : 0;
+            excess += weight * (square - outcome);
+            squares += weight * mean * mean;
+        }
+        return [1, nullLoss, saturated, pearson, excess, squares];
+    }
+}

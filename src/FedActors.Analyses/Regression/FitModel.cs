@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>A fit and its rows.</summary>
+/// <param name="Read">Runs at a hospital. The table's features are the columns of the fit.</param>
+internal sealed record FitInput(FitMethod Method, Func<JobPatients, CancellationToken, ValueTask<PatientTable>> Read);
+
+/// <summary>Fits one model as if all rows were in one place. Another part publishes it.</summary>
+/// <param name="name">Names the steps, and tells the fits of one job apart.</param>
+/// <param name="inputIn">What earlier sums have decided; null if there is nothing to fit.</param>
+internal sealed class FitModel(JobPlan job, string name, int mostSums, Func<State, FitInput?> inputIn) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(mostSums) { IsExact = true, Sums = [FitQuestion.Sums] };
+
+    public Fit Read(State state) => state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);
+
+    public Step? NextStep(State state)
+    {
+        if (inputIn(state) is not { } input || input.Method.PlanStep(Read(state)) is not { } step)
+            return null;
+        var question = TableQuestion.AskForReals(
+            step.Length, async (patients, stop) => step.Sum(await input.Read(patients, stop)));
+        return new SumStep(name.Split(' ')[0], job, question);
+    }
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var fit = inputIn(state)!.Method.PlanStep(Read(state))!.Fold(WideNumbers.Read(sum.Totals.AsSpan()));
+        var others = state.Find<Fits>()?.ByName ?? ImmutableSortedDictionary<string, Fit>.Empty;
+        return state.With(new Fits(others.WithComparers(StringComparer.Ordinal).SetItem(name, fit)));
+    }
+
+    public JobResult Finish(State state, JobResult result) => result;
+
+    private sealed record Fits(ImmutableSortedDictionary<string, Fit> ByName);
+}

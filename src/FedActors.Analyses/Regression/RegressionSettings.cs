@@ -1,0 +1,97 @@
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Models;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
+internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
+{
+    /// <summary>The default of a job, and of a hospital's policy.</summary>
+    private const int UsualPatientsPerCoefficient = 3;
+
+    public Expression? Weights { get; private init; }
+
+    /// <summary>The model of the treatment; null without propensity weights.</summary>
+    public FormulaModel? Propensity { get; private init; }
+
+    /// <summary>ate, att or overlap.</summary>
+    public string Estimand { get; private init; } = "";
+
+    public bool IsByHospital { get; private init; }
+
+    public bool LeavesOneHospitalOut { get; private init; }
+
+    public int PatientsPerCoefficient { get; private init; }
+
+    /// <exception cref="FaultException">A key is unknown or wrong, or does not fit another.</exception>
+    public static RegressionSettings Read(JobPlan job)
+    {
+        var keys = new AnalysisSettings(job, "family", "formula", "weights", "errors", "ties", "firth", "propensity",
+            "by-hospital", "leave-one-hospital-out", "patients-per-coefficient");
+        var family = keys.ReadChoice("family", null, "gaussian", "binomial", "poisson", "negative-binomial", "cox");
+        var propensity = keys.ReadSection("propensity", "formula", "estimand");
+        var method = ReadMethod(keys, family);
+        var settings = new RegressionSettings(family, new FormulaModel(keys.ReadFormula("formula"), method))
+        {
+            Weights = keys.Has("weights") ? keys.ReadExpression("weights") : null,
+            Propensity = propensity is null ? null : ReadPropensity(propensity.ReadFormula("formula")),
+            Estimand = propensity?.ReadChoice("estimand", "ate", "ate", "att", "overlap") ?? "",
+            IsByHospital = keys.ReadSwitch("by-hospital"),
+            LeavesOneHospitalOut = keys.ReadSwitch("leave-one-hospital-out"),
+            PatientsPerCoefficient = keys.ReadWhole("patients-per-coefficient", 1, UsualPatientsPerCoefficient),
+        };
+        settings.CheckCombination(keys, method);
+        return settings;
+    }
+
+    private static FitMethod ReadMethod(AnalysisSettings keys, string name)
+    {
+        Family? family = name switch
+        {
+            "gaussian" => new Family.Gaussian(),
+            "binomial" => new Family.Binomial(),
+            "cox" => null,
+            _ => new Family.Poisson(),
+        };
+        // The errors of the model would treat propensity weights as numbers of patients.
+        var errors = keys.ReadChoice("errors", keys.Has("propensity") ? "hc0" : "usual", "model", "hc0", "cluster");
+        return new FitMethod(family, Columns: 0)
+        {
+            IsNegativeBinomial = name == "negative-binomial",
+            IsFirth = keys.ReadSwitch("firth"),
+            IsBreslow = keys.ReadChoice("ties", "efron", "efron", "breslow") == "breslow",
+            Errors = Enum.Parse<StandardErrors>(errors, ignoreCase: true),
+        };
+    }
+
+    private static FormulaModel ReadPropensity(Formula formula)
+    {
+        // A hospital with only one arm would have no finite intercept, and nobody could be told so.
+        if (formula.HasHospitalStrata)
+            throw formula.Refuse("A propensity model cannot have strata(hospital).", "Put it into job.formula.");
+        return new FormulaModel(formula, new FitMethod(new Family.Binomial(), Columns: 0));
+    }
+
+    private void CheckCombination(AnalysisSettings keys, FitMethod method)
+    {
+        var hasStrata = Model.Formula.HasHospitalStrata;
+        if (Weights is { Kind: ValueKind.Category })
+            keys.Forbid("weights", $"'{Weights.Name}' is a category");
+        if (!method.IsCox)
+            keys.Forbid("ties", "only a Cox model has tied times");
+        if (method.IsFirth && (FamilyName != "binomial" || hasStrata))
+            keys.Forbid("firth", "it needs family = binomial, and no strata(hospital)");
+        if (method is { IsFirth: true, Errors: StandardErrors.Hc0 or StandardErrors.Cluster })
+            keys.Forbid("firth", "it has no robust errors, and propensity weights need those");
+        if (Propensity is not null)
+            keys.Forbid("weights", "the propensity model gives the weights");
+        if (Propensity is not null && method.Errors == StandardErrors.Model)
+            keys.Forbid("errors", "propensity weights need robust errors, so write hc0 or cluster");
+        var predictsElsewhere = FamilyName is "binomial" or "gaussian" && !hasStrata && !method.IsFirth;
+        if (LeavesOneHospitalOut && (!predictsElsewhere || Propensity is not null))
+            keys.Forbid("leave-one-hospital-out",
+                "it needs family = binomial or gaussian, without strata(hospital), firth and propensity");
+    }
+}

@@ -1,0 +1,35 @@
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Models;
+using FedActors.Core.Numerics;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>Writes a fitted model as one expression. People can read it, and <c>validate</c> and R can apply it.
+/// </summary>
+internal static class ScoreText
+{
+    public static Score Write(FormulaModel model, Design design, Estimates estimates, CohortCounts counts, Family family)
+    {
+        var summands = design.Columns.Index().Where(column => estimates.Exists(column.Index))
+            .Select(column => column.Item.Factors.Select(factor => factor.Code)
+                .Prepend(NumberText.Of(estimates.Read(column.Index))))
+            .Select(factors => string.Join(" * ", factors))
+            .Concat(model.Formula.Offsets.Select(offset => $"({offset.Name})"));
+        var sum = string.Join(" + ", summands.DefaultIfEmpty("0"));
+        var prediction = family switch
+        {
+            Family.Binomial => $"plogis({sum})",
+            Family.Poisson => $"exp({sum})",
+            _ => sum,
+        };
+        // A level that no patient had must not pass for the reference.
+        var known = model.Formula.Variables
+            .Where(variable => variable.HasLevels && counts.ListLevels(variable).Length < variable.Value.Levels.Length)
+            .Select(variable => Design.WriteMembership(variable, counts.ListLevels(variable))).ToList();
+        if (known.Count > 0)
+            prediction = $"ifelse({string.Join(" & ", known)}, {prediction}, NA)";
+        return new Score(model.Outcome.Name, prediction);
+    }
+}

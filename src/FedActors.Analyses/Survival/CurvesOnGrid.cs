@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Survival;
+
+/// <summary>One sum counts the patients of each group by interval and cause. It gives all curves.</summary>
+internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
+{
+    // A reader sees a difference of one percentage point.
+    private const double VisibleBias = 0.01;
+
+    private static readonly ImmutableArray<string> Further = ["standardError", "low", "high", "atRisk", "remaining"];
+
+    public Disclosure Limits => new(MostRounds: 1)
+    {
+        Work = [$"Times: {string.Join(", ", survival.Times.Select(time => NumberText.Of(time)))}"],
+        Sums = ["counts of patients by group, outcome and interval of time"],
+        MostCells = (long)survival.Groups * survival.Causes * survival.Times.Length * (1 + Further.Length),
+    };
+
+    private int GroupLength => (survival.Times.Length + 1) * LifeTable.MeasureInterval(survival.Causes);
+
+    private SmallCounts Small => new(survival.Job.MinimumCount);
+
+    public Step? NextStep(State state) => state.Sums > 0
+        ? null
+        : new SumStep("curves", survival.Job, TableQuestion.AskForCounts(survival.Groups * GroupLength, Count));
+
+    public State Fold(State state, OpenSum sum) => state.With(new GridCounts([.. sum.Totals]));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var tables = state.Find<GridCounts>()!.Numbers.Chunk(GroupLength)
+            .Select(counts => new LifeTable(counts, survival.Causes)).ToList();
+        foreach (var cause in survival.ListCauses(state))
+        {
+            foreach (var (group, table) in tables.Index().Where(one => one.Item.AtRisk[0] > 0))
+            {
+                var name = survival.NameGroup(group) + (survival.Causes > 1 ? $"; {survival.NameCause(cause)}" : "");
+                result = Small.IsSmall(table.CountEvents(cause))
+                    ? result.Warn(FaultNumber.GroupHidden,
+                        $"The curve of {name} is hidden, because it has fewer than {Small.Minimum} events.")
+                    : result.Add(Trace(table, cause) with { Group = name });
+            }
+        }
+        var bias = tables.Max(table => table.BoundRounding(Small.Minimum));
+        if (bias > VisibleBias)
+            result = result.Warn(FaultNumber.AssumptionDoubtful, "Many patients are censored between two times of the "
+                + $"grid. So the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. "
+                + "List more times.");
+        var estimator = survival.Causes == 1
+            ? "Survival was estimated by Kaplan-Meier, with Greenwood's standard errors"
+            : "The cumulative incidence of each cause was estimated by Aalen-Johansen, with delta-method standard errors";
+        return result.Explain($"{estimator} and pointwise 95 % intervals on the logarithmic scale. Each time was "
+            + $"rounded up to a grid of {survival.Times.Length} times. The curves pool the patients of all hospitals, "
+            + $"and end where fewer than {Small.Minimum} are at risk.");
+    }
+
+    private double[] Count(JobPatients patients)
+    {
+        var records = survival.Selection.Apply(patients);
+        var counts = new double[survival.Groups * GroupLength];
+        var times = survival.Outcome.Time.Evaluate(records);
+        var causes = survival.Outcome.Event.Evaluate(records);
+        foreach (var (i, group) in survival.FindGroups(records).Index())
+            counts[group * GroupLength + LifeTable.Locate(survival.Times, survival.Causes, times[i], (int)causes[i])]++;
+        return counts;
+    }
+
+    // atRisk counts the patients who enter an interval, as R does. remaining counts those who are observed beyond it.
+    private ResultCurve Trace(LifeTable table, int cause)
+    {
+        var isSurvival = survival.Causes == 1;
+        var points = new List<double[]>();
+        foreach (var (k, (incidence, error)) in table.ListIncidences(cause).Index())
+        {
+            if (table.AtRisk[k] < Small.Minimum)
+                break;
+            var share = isSurvival ? Math.Max(0, 1 - incidence) : incidence;
+            var (low, high) = LifeTable.Bound(share, error);
+            points.Add([survival.Times[k], share, error, low, high, table.AtRisk[k], Small.Hide(table.AtRisk[k + 1])]);
+        }
+        var name = isSurvival ? "survival" : "incidence";
+        return new ResultCurve(name, ["time", name, .. Further], [.. points]);
+    }
+
+    private sealed record GridCounts(double[] Numbers);
+}

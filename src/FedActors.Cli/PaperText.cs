@@ -1,0 +1,36 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+using FedActors.Reports;
+using FedActors.Reports.Papers;
+using Spectre.Console;
+
+namespace FedActors.Cli;
+
+/// <summary>Prints the tables of a result with a formula or a prediction.</summary>
+internal static class PaperText
+{
+    public static void Print(IAnsiConsole console, JobResult result)
+    {
+        console.WriteLine($"{ResultText.Count(result.Patients?.Used)} patients of {ResultText.Plural(result.Hospitals.Length, "hospital")}");
+        if (result.Formula is { } formula)
+            console.WriteLine(PeerText.Safe(formula));
+        foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
+            console.WriteLine(PeerText.Safe($"Left out: {ResultText.Count(patients)} ({reason})"));
+        PrintTables(console, result);
+    }
+
+    public static void PrintTables(IAnsiConsole console, JobResult result)
+    {
+        foreach (var table in PaperTables.List(result))
+        {
+            var printed = new Table().Border(TableBorder.Simple);
+            foreach (var head in table.Head)
+                printed.AddColumn(new TableColumn(new Text(PeerText.Safe(head))));
+            foreach (var row in table.Rows)
+                printed.AddRow(row.Select(cell => new Text(PeerText.Safe(cell))));
+            console.WriteLine();
+            console.WriteLine(table.Title);
+            console.Write(printed);
+        }
+    }
+}

@@ -1,0 +1,180 @@
+using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>The tables of a result, rounded for readers.</summary>
+public static class PaperTables
+{
+    private static readonly Dictionary<string, string> Statistics = new()
+    {
+        ["deviance"] = "Deviance",
+        ["nullDeviance"] = "Deviance without terms",
+        ["residualDf"] = "Residual degrees of freedom",
+        ["dispersion"] = "Dispersion",
+        ["theta"] = "Theta",
+        ["logLikelihood"] = "Log-likelihood",
+        ["nullLogLikelihood"] = "Log-likelihood without terms",
+        ["aic"] = "AIC",
+        ["events"] = "Events",
+    };
+
+    /// <summary>Empty for a training, whose report has other tables.</summary>
+    public static IEnumerable<TextTable> List(JobResult result)
+    {
+        if (result.Analysis == JobPlan.Train)
+            return [];
+        if (result.Analysis == JobPlan.Describe)
+            return result.Privacy.Epsilon is null ? [new TableOneText(result).Write()] : [];
+        TextTable?[] tables =
+        [
+            WriteTerms(result), WriteCurves(result), WriteLogRank(result), WriteTests(result), WriteMetrics(result),
+            WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
+        ];
+        return tables.OfType<TextTable>();
+    }
+
+    internal static string WriteP(double? p) => p is >= 0 and var chance ? ResultText.Chance(chance) : ResultText.None;
+
+    /// <summary>An estimate and its interval, as ratios if the result has them.</summary>
+    internal static string WriteEffect(JobResult result, double estimate, double low, double high) => result.Ratio is null
+        ? WriteInterval(estimate, new Interval(low, high), value => ResultText.Short(value))
+        : WriteInterval(Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
+
+    // A ratio for one year or one mmHg needs more digits than two.
+    private static string WriteRatio(double ratio, double width) => width is > 0 and < 0.04 && ratio is > 0.1 and < 10
+        ? ResultText.Fixed(ratio, (int)Math.Ceiling(-Math.Log10(width / 4)))
+        : ResultText.Ratio(ratio);
+
+    private static string WriteInterval(double value, Interval? interval, Func<double, string> write)
+    {
+        if (!double.IsFinite(value))
+            return ResultText.None;
+        return ResultText.Between(interval, write) is { Length: > 0 } ends ? $"{write(value)} ({ends})" : write(value);
+    }
+
+    private static string NameEffect(JobResult result) => $"{ResultText.Capital(result.Ratio ?? "estimate")} (95 % CI)";
+
+    private static TextTable? WriteTerms(JobResult result)
+    {
+        if (result.Terms.IsEmpty)
+            return null;
+        var rows = result.Terms.Select(term => new[] { term.Name, WriteTerm(term), WriteP(term.P) });
+        if (result.Formula is null)
+            return new TextTable("calibration-table", "Calibration", ["", NameEffect(result)], [.. rows.Select(row => row[..2])])
+            {
+                Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
+            };
+        return new TextTable("estimates", "Estimates", ["Term", NameEffect(result), "p"], [.. rows])
+        {
+            Note = "An estimate is for one unit of its column. A category is compared with its reference. "
+                + (result.Ratio is not null && result.Terms[0].Name == "(Intercept)" ? "The intercept is no ratio, but the baseline. " : "")
+                + "A dash stands for a number that does not exist.",
+        };
+
+        string WriteTerm(JobResult.Term term) =>
+            WriteEffect(result, term.Estimate ?? double.NaN, term.Low ?? double.NaN, term.High ?? double.NaN);
+    }
+
+    private static TextTable? WriteTests(JobResult result)
+    {
+        if (result.Tests is not { } tests)
+            return null;
+        var rows = tests.Select(test => new[]
+        {
+            test.Name, $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}",
+            test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}", WriteP(test.P),
+        });
+        return new TextTable("test-table", "Tests", ["Test", "Statistic", "df", "p"], [.. rows])
+        {
+            Note = result.Terms.IsEmpty ? "" : "A test with a term's name tests all coefficients of that term together.",
+        };
+    }
+
+    private static TextTable? WriteMetrics(JobResult result)
+    {
+        if (result.Metrics is not { } metrics)
+            return null;
+        var rows = metrics.ListLeading().Select(metric => new[]
+        {
+            MetricInfo.Of(metric).Name,
+            WriteInterval(metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value)),
+        }).ToList();
+        if (metrics is { Brier: { } brier, PredictedRisk: { } predicted, ObservedRisk: { } observed })
+        {
+            rows.Add(["Brier score", ResultText.Number(brier)]);
+            rows.Add(["Mean predicted risk", ResultText.Percent(predicted)]);
+            rows.Add(["Observed risk", ResultText.Percent(observed)]);
+            rows.Add(["Observed over expected", ResultText.Ratio(observed / predicted)]);
+        }
+        if (metrics.RSquared is { } explained)
+            rows.Add(["R²", ResultText.Score(explained)]);
+        var title = result.Formula is null ? "Performance" : "Performance at a hospital that was left out";
+        return new TextTable("performance", title, ["Metric", "Value (95 % CI)"], [.. rows]);
+    }
+
+    private static TextTable? WriteCurves(JobResult result)
+    {
+        var curves = result.Curves.Where(curve => curve.Group is not null).ToList();
+        if (curves.Count == 0)
+            return null;
+        var times = curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point[0]).ToList();
+        // A long grid is shown at about ten of its times, and always at the last.
+        var every = (times.Count + 9) / 10;
+        var rows = times.Index().Where(time => (times.Count - 1 - time.Index) % every == 0)
+            .Select(string[] (time) => [ResultText.Short(time.Item, 6), .. curves.Select(curve => WritePoint(curve, time.Index))]);
+        var title = curves[0].Name == "survival" ? "Survival" : "Cumulative incidence";
+        return new TextTable($"{curves[0].Name}-table", title, ["Time", .. curves.Select(curve => curve.Group!)], [.. rows])
+        {
+            Note = "In percent, with 95 % intervals.",
+        };
+
+        static string WritePoint(ResultCurve curve, int k) => curve.Points.ElementAtOrDefault(k) is [_, var share, _, var low, var high, ..]
+            ? WriteInterval(share, new Interval(low, high), value => ResultText.Fixed(100 * value, 1))
+            : ResultText.None;
+    }
+
+    private static TextTable? WriteLogRank(JobResult result) => Write(result, "log-rank", "Observed and expected events",
+        ["Group", "Event", "Patients", "Observed", "Expected"], values => values.Select(value => ResultText.Count(value)));
+
+    private static TextTable? WriteBalance(JobResult result)
+    {
+        var table = Write(result, "balance", "Balance before and after weighting",
+            ["Term", "Untreated", "Treated", "SMD", "Untreated, weighted", "Treated, weighted", "SMD, weighted"],
+            values => values.Select((value, k) => k % 3 == 2 ? ResultText.Score(value) : ResultText.Short(value)));
+        if (table is null || result.FindTable("weights")?.Rows is not [var untreated, var treated])
+            return null;
+        return table with
+        {
+            Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective size is "
+                + $"{untreated.Values[1]:#,0} of {untreated.Values[0]:#,0} untreated, and {treated.Values[1]:#,0} of "
+                + $"{treated.Values[0]:#,0} treated.",
+        };
+    }
+
+    private static TextTable? WriteHeterogeneity(JobResult result) => Write(result, "heterogeneity",
+        "Heterogeneity between hospitals", ["Term", $"Random effects: {NameEffect(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
+        values =>
+        [
+            WriteEffect(result, values[0], values[2], values[3]), ResultText.Short(values[5]), ResultText.Percent(values[6] / 100),
+            ResultText.Short(values[7]), WriteP(values[8]), ResultText.Count(values[9]),
+        ]);
+
+    private static TextTable? WriteFit(JobResult result)
+    {
+        var rows = result.FindTable("fit")?.Rows.Select(row => new[]
+        {
+            Statistics.GetValueOrDefault(row.Labels[0], row.Labels[0]), ResultText.Short(row.Values[0], 6),
+        });
+        return rows is null ? null : new TextTable("fit-table", "The fit", ["Statistic", "Value"], [.. rows]);
+    }
+
+    private static TextTable? Write(
+        JobResult result, string name, string title, ImmutableArray<string> head, Func<double[], IEnumerable<string>> writeCells)
+    {
+        var rows = result.FindTable(name)?.Rows.Select(string[] (row) => [.. row.Labels, .. writeCells(row.Values)]);
+        return rows is null ? null : new TextTable($"{name}-table", title, head, [.. rows]);
+    }
+}

@@ -1,0 +1,8 @@
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>The result of a regression, a comparison of survival, or a validation.</summary>
+/// <param name="Story">The job's own words. A hub does not know them.</param>
+public sealed record PaperView(JobResult Result, DataStory Story);

@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Data.Programs;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>The study of a rehearsal. Its people and hospitals are those of the rehearsal.</summary>
+/// <param name="Jobs">At least one. All read the same patients.</param>
+public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<RehearsedJob> Jobs)
+{
+    /// <summary>The name of the study around a single job.</summary>
+    public const string UsualName = "rehearsal";
+
+    /// <summary>The officers allow this many other jobs, so that the user can go on with the running nodes.</summary>
+    public const int UnplannedJobs = 100;
+
+    public bool HasBudget { get; init; } = true;
+
+    public ImmutableArray<string> Columns { get; private init; } = ["*"];
+
+    /// <summary>Whether the user gave a study file. Each job's result then gets a folder of its own.</summary>
+    public bool IsFromFile { get; private init; }
+
+    /// <summary>The job that gives the hospitals their rows. Only a training says who is held out.</summary>
+    public RehearsedJob Setup => Jobs.FirstOrDefault(job => !job.IsStatistics) ?? Jobs[0];
+
+    /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
+    /// <inheritdoc cref="RehearsedJob.Load"/>
+    public static RehearsedStudy Load(SimulationOptions options, long freeBytes, CancellationToken cancel)
+    {
+        if (StudyFile.ListJobFiles(options.JobFile) is not { } files)
+        {
+            var job = RehearsedJob.Load(options, freeBytes, cancel);
+            return new RehearsedStudy(UsualName, $"A rehearsal of the job {job.Plan.Name} on one machine.", [job]);
+        }
+        var plan = StudyFile.Read(options.JobFile, ProgramFiles.DigestOf);
+        var dataset = KeyValuePair.Create("job.dataset", JsonValue.Create(plan.Dataset).ToJsonString());
+        ImmutableArray<RehearsedJob> jobs =
+        [
+            .. files.Select(file => options with { JobFile = file, Overrides = options.Overrides.Add(dataset) })
+                .Select(one => RehearsedJob.Load(one, freeBytes, cancel)),
+        ];
+        if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
+            throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+                "A rehearsal of a study needs jobs with the same query and dictionary, and without programs.",
+                $"{options.JobFile}: study.jobs", "Give each job the same data section, or rehearse the jobs one by one."));
+        return new RehearsedStudy(plan.Name, plan.Purpose, jobs)
+        {
+            HasBudget = plan.Budget is not null,
+            Columns = plan.Columns,
+            IsFromFile = true,
+        };
+    }
+
+    /// <summary>The name of the file for a job's <see cref="RehearsedJob.Text"/>.</summary>
+    public string NameFile(RehearsedJob job) => IsFromFile ? $"job.{job.Plan.Name}.conf" : "job.conf";
+
+    /// <summary>The text of the study file.</summary>
+    public string Write(DateTimeOffset now)
+    {
+        var study = new JsonObject
+        {
+            ["name"] = Name,
+            ["purpose"] = Purpose,
+            ["ends"] = $"{now.AddDays(30):yyyy-MM-dd}",
+            ["people"] = HoconWriter.List([LocalFederation.Researcher]),
+            ["hospitals"] = HoconWriter.List(Setup.Hospitals.Select(one => one.Site)),
+            ["dataset"] = Setup.Dataset,
+            ["columns"] = HoconWriter.List(Columns),
+            ["jobs"] = HoconWriter.List(Jobs.Select(NameFile)),
+        };
+        if (HasBudget)
+            study["privacy"] = new JsonObject
+            {
+                ["epsilon"] = SimulatedPrivacy.EpsilonLifetime,
+                ["delta"] = SimulatedPrivacy.DeltaLifetime,
+            };
+        return HoconWriter.Write(new JsonObject { ["study"] = study });
+    }
+
+    private static bool SharesHospitals(RehearsedJob job, RehearsedJob other) =>
+        job.Opened.Source.Query == other.Opened.Source.Query
+        && DictionaryFile.Write(job.Plan.Dictionary) == DictionaryFile.Write(other.Plan.Dictionary)
+        && (job.Opened.Program ?? other.Opened.Program) is null;
+}

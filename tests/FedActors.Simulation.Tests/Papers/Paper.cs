@@ -1,0 +1,31 @@
+using FedActors.Core.Studies;
+
+namespace FedActors.Simulation.Tests.Papers;
+
+/// <summary>Runs a job on simulated hospitals.</summary>
+internal static class Paper
+{
+    /// <summary>Holds ward.csv, the made-up patients of four hospitals, and what R says about them.</summary>
+    public static string Folder { get; } = Path.Combine(Checkout.Root, "tests", "FedActors.Simulation.Tests", "Papers");
+
+    /// <summary>Runs a job with these keys on the ward.</summary>
+    public static Task<JobResult> RunAsync(string keys, string query = "SELECT * FROM 'ward.csv'") =>
+        RunTextAsync($"job {{\nname = paper\n{keys}\ndata.query = \"{query}\"\n}}", Folder);
+
+    public static async Task<JobResult> RunTextAsync(string job, string data)
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(file, job);
+            var options = new SimulationOptions(file, data, null, [], Fresh: false);
+            return job.Contains("analysis = describe", StringComparison.Ordinal)
+                ? SimulatedJob.Describe(options, default).Result
+                : (await SimulatedAnalysis.RunAsync(options, default)).Result;
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+}
