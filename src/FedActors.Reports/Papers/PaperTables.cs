@@ -28,11 +28,14 @@ public static class PaperTables
             return [];
         if (result.Analysis == JobPlan.Describe)
             return result.Privacy.Epsilon is null ? [new TableOneText(result).Write()] : [];
-        TextTable?[] tables =
-        [
-            WriteTerms(result), WriteCurves(result), WriteLogRank(result), WriteTests(result), WriteMetrics(result),
-            WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
-        ];
+        // The main answer comes first.
+        TextTable?[] tables = result.Formula is null
+            ? [WriteMetrics(result), WriteTerms(result)]
+            :
+            [
+                WriteTerms(result), WriteCurves(result), WriteTests(result), WriteLogRank(result), WriteMetrics(result),
+                WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
+            ];
         return tables.OfType<TextTable>();
     }
 
@@ -40,8 +43,13 @@ public static class PaperTables
 
     /// <summary>An estimate and its interval, as ratios if the result has them.</summary>
     internal static string WriteEffect(JobResult result, double estimate, double low, double high) => result.Ratio is null
-        ? WriteInterval(estimate, new Interval(low, high), value => ResultText.Short(value))
+        ? WriteInterval(estimate, new Interval(low, high), value => WriteEstimate(value, high - low))
         : WriteInterval(Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
+
+    // The interval decides the digits.
+    private static string WriteEstimate(double value, double width) => width is > 1e-6 and < 1e9
+        ? ResultText.Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width)))
+        : ResultText.Short(value);
 
     // A ratio for one year or one mmHg needs more digits than two.
     private static string WriteRatio(double ratio, double width) => width is > 0 and < 0.04 && ratio is > 0.1 and < 10

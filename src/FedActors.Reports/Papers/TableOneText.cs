@@ -34,8 +34,8 @@ internal sealed class TableOneText(JobResult result)
             yield return [$"{title}, n (%)", .. Fill(""), .. WriteTest(name, true, "Fisher", "chi-square")];
         else
         {
-            // About three digits of the deviation.
-            var decimals = column.Deviation > 0 ? (int)Math.Ceiling(1.3 - Math.Log10(column.Deviation)) : 1;
+            // Two or three digits of the deviation.
+            var decimals = column.Deviation > 0 ? (int)Math.Ceiling(1.7 - Math.Log10(column.Deviation)) : 1;
             var means = Read("mean").Zip(Read("deviation"), (mean, deviation) =>
                 double.IsNaN(mean + deviation) ? ResultText.None : $"{ResultText.Fixed(mean, decimals)} ({ResultText.Fixed(deviation, decimals)})");
             yield return [$"{title}, mean (SD)", .. means, .. WriteTest(name, true, "Welch")];

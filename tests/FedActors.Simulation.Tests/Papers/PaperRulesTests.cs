@@ -1,0 +1,190 @@
+using System.Xml.Linq;
+using FedActors.Core.Faults;
+using FedActors.Reports;
+using FedActors.Reports.Papers;
+
+namespace FedActors.Simulation.Tests.Papers;
+
+/// <summary>What the analyses with formulas refuse, hide, and warn of.</summary>
+public sealed class PaperRulesTests
+{
+    private const string Logistic = "analysis = regression, family = binomial";
+    private const string Cox = "analysis = regression, family = cox";
+
+    // Three patients are rare, and one of them is a woman.
+    private const string Rare = "SELECT *, (row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 1, 2)) AS rare, "
+        + "row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, 50) AS uneven FROM 'ward.csv'";
+
+    [TestCase($"{Logistic}, formula = \"sick ~ rare\"", "rare = 1")]
+    [TestCase($"{Logistic}, formula = \"rare ~ age\"", "rare = 1")]
+    [TestCase($"{Logistic}, formula = \"sick ~ I(1 - rare)\"", "I(1 - rare) other than 1")]
+    [TestCase($"{Logistic}, formula = \"sick ~ I(age * rare)\"", "other than 0")]
+    [TestCase($"{Logistic}, formula = \"sick ~ uneven * sex\"", "uneven = 1 and sex = F")]
+    [TestCase($"{Logistic}, formula = \"sick ~ ns(age, knots = 97, Boundary.knots = c(30, 110))\"", "age above 97")]
+    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ rare\"", "rare = 1")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", where = rare", "The filter selects")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", where = \"!rare\"", "The filter excludes")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare", "The job can use")]
+    [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "rare = 1")]
+    [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age + strata(rare)\"", "rare = 1")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ uneven + sex\"", "uneven = 1 and sex = F")]
+    [TestCase("analysis = validate, target = rare, prediction = \"age / 200\"", "rare = 1")]
+    public void A_small_group_ends_the_job_and_is_named(string keys, string group)
+    {
+        var refusal = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync(keys, Rare))!;
+
+        Assert.That(refusal.ExitCode, Is.EqualTo(ExitCode.Refused));
+        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain("fewer than 5"));
+    }
+
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", privacy {{ mode = patient-distributed, epsilon = 1 }}", "no proof")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy.mode = patient-local", "no proof")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
+    [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]
+    [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "not a count")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = \"age - 70\"", "below 0")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", ties = efron", "only a Cox model")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", frith = on", "Did you mean 'firth'?")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", inputs = [age]", "not a key of this analysis")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", training.l2 = 1", "has no effect")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", model.kind = mlp", "has no effect")]
+    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ age\", errors = model", "robust")]
+    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(2 * treated)\"", "no finite fit")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age + strata(hospital)\", firth = on", "no strata(hospital)")]
+    [TestCase($"{Cox}, formula = \"Surv(days, sex) ~ age\"", "which value of 'sex' is the event")]
+    [TestCase($"{Cox}, formula = \"Surv(days, cause) ~ age\"", "several causes")]
+    [TestCase($"{Cox}, formula = \"Surv(days, died) ~ 1\"", "no coefficient")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [30.5]", "not a multiple of 1")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [90, 30]", "smallest first")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sbp\"", "a category is needed")]
+    [TestCase("analysis = validate, target = sick, prediction = age", "not between 0 and 1")]
+    [TestCase("analysis = validate, model.from = nowhere", "holds no result")]
+    [TestCase("analysis = regresion", "not a known analysis")]
+    public void A_job_that_would_mislead_is_refused_with_its_cause(string keys, string cause) =>
+        Assert.That(() => Paper.RunAsync(keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));
+
+    [TestCase($"{Logistic}, formula = \"sick ~ age\"", "Set errors = cluster")]
+    [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age\", errors = cluster", "Surv(start, stop, event)")]
+    [TestCase("analysis = regression, family = poisson, formula = \"visits ~ age\"", "times as much as Poisson's")]
+    [TestCase("analysis = regression, family = negative-binomial, formula = \"sick ~ age\"", "theta is infinite")]
+    [TestCase($"{Logistic}, formula = \"sick ~ log(visits)\"", "logarithm of 0")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age + sex\", where = \"sex == 'F'\"", "'sex' has no coefficient")]
+    [TestCase($"{Logistic}, formula = \"sick ~ I(sick * smokes) + age\"", "no finite estimate exists for 'I(sick * smokes)'.")]
+    [TestCase($"{Cox}, formula = \"Surv(days - 1, died) ~ age\"", "were not tested")]
+    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(age * visits^4)\", "
+        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "no estimate of their own")]
+    public async Task A_doubtful_result_says_why(string keys, string warning)
+    {
+        var result = await Paper.RunAsync(keys, "SELECT *, person AS patient FROM 'ward.csv'");
+
+        Assert.That(string.Join('\n', result.Warnings), Does.Contain(warning));
+    }
+
+    [Test]
+    public async Task A_coarse_grid_warns_and_a_daily_grid_does_not()
+    {
+        const string Keys = "analysis = survival, formula = \"Surv(days, died) ~ 1\"";
+
+        var coarse = await Paper.RunAsync($"{Keys}, times = [150, 300]");
+        var daily = await Paper.RunAsync($"{Keys}, times = [{string.Join(", ", Enumerable.Range(1, 300))}]");
+
+        var bias = coarse.Curves[0].Points[^1][1] - daily.Curves[0].Points[^1][1];
+        Assert.That(bias, Is.GreaterThan(0.01));
+        Assert.That(coarse.Warnings.Single().Text, Does.Contain("can be too high"));
+        Assert.That(daily.Warnings, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_curve_of_few_events_and_its_counts_are_hidden()
+    {
+        const string Query = "SELECT *, row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, 50) AS bled FROM 'ward.csv'";
+
+        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [400]", Query);
+
+        Assert.That(result.Curves.Select(curve => curve.Group), Is.EqualTo(["sex=M"]));
+        Assert.That(result.FindTable("log-rank")!.Rows.Select(row => row.Values[1]), Is.All.NaN);
+    }
+
+    [Test]
+    public async Task A_hospital_with_a_small_group_publishes_no_estimate_of_its_own()
+    {
+        const string Query = "SELECT *, row_number() OVER (PARTITION BY hospital, sick) <= if(hospital = 'd', 2, 10) AS drug "
+            + "FROM 'ward.csv'";
+
+        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug + age\", by-hospital = on", Query);
+
+        var published = result.FindTable("by-hospital")!.Rows.Where(row => row.Values.Any(double.IsFinite));
+        Assert.That(published.Select(row => row.Labels[1]).Distinct(), Is.EqualTo(["a", "b", "c"]));
+    }
+
+    [Test]
+    public async Task A_hospital_without_the_reference_category_does_not_publish_another_comparison_under_its_name()
+    {
+        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ arm + age\", by-hospital = on",
+            "SELECT * FROM 'ward.csv' WHERE hospital <> 'a' OR arm <> 'A'");
+
+        var own = result.FindTable("by-hospital")!.Rows.Where(row => row.Labels[1] == "a" && row.Values[1] > 0);
+        Assert.That(own.Select(row => row.Labels[0]), Is.EqualTo(["age"]));
+    }
+
+    [Test]
+    public async Task A_hospital_without_events_adds_nothing_to_a_model_with_its_own_intercept()
+    {
+        const string Keys = $"{Logistic}, formula = \"sick ~ age + strata(hospital)\"";
+
+        var with = await Paper.RunAsync(Keys, "SELECT * FROM 'ward.csv' WHERE hospital <> 'd' OR sick = 0");
+        var without = await Paper.RunAsync(Keys, "SELECT * FROM 'ward.csv' WHERE hospital <> 'd'");
+
+        Assert.That(with.Converged, Is.True);
+        Assert.That(with.Terms[0].Estimate, Is.EqualTo(without.Terms[0].Estimate).Within(1e-9));
+    }
+
+    [Test]
+    public async Task The_unit_of_the_weights_changes_no_estimate()
+    {
+        const string Keys = $"{Logistic}, formula = \"sick ~ age\", errors = hc0";
+
+        var plain = await Paper.RunAsync($"{Keys}, weights = w");
+        var tiny = await Paper.RunAsync($"{Keys}, weights = \"w / 1e11\"");
+
+        Assert.That(tiny.Terms[1].Estimate, Is.EqualTo(plain.Terms[1].Estimate).Within(1e-9));
+        Assert.That(tiny.Terms[1].StandardError, Is.EqualTo(plain.Terms[1].StandardError).Within(1e-9));
+    }
+
+    [Test]
+    public async Task A_table_one_has_no_test_and_no_figure_that_would_reveal_a_hidden_cell()
+    {
+        var result = await Paper.RunAsync("analysis = describe, inputs = [uneven, age], by = sex", Rare);
+
+        var cells = result.FindTable("patients")!.Rows.Where(row => row.Labels is ["uneven", "yes", _]);
+        Assert.That(cells.SelectMany(row => row.Values[1..]), Is.All.NaN);
+        Assert.That(result.Tests!.Value.Select(test => test.Name), Is.EqualTo(["age: Welch", "age: Kruskal-Wallis"]));
+    }
+
+    [Test]
+    public async Task The_stated_error_bounds_the_quartiles_of_numbers_with_many_digits()
+    {
+        var ages = File.ReadLines(Path.Combine(Paper.Folder, "ward.csv")).Skip(1).Select(line => line.Split(','))
+            .Select(cells => SharedFolder.Number(cells[2]) + SharedFolder.Number(cells[9]) / 7).Order().ToList();
+
+        var result = await Paper.RunAsync("analysis = describe, inputs = [x]", "SELECT hospital, age + w / 7 AS x FROM 'ward.csv'");
+
+        var numbers = ResultNumbers.List(result);
+        var error = numbers["patients/x//quartile error/all"];
+        Assert.That(error, Is.InRange(1e-9, numbers["patients/x//deviation/all"] / 100));
+        Assert.That(numbers["patients/x//median/all"], Is.EqualTo((ages[299] + ages[300]) / 2).Within(error));
+    }
+
+    [TestCase($"{Logistic}, formula = \"sick ~ I(age < 70) + arm\", by-hospital = on, leave-one-hospital-out = on", 6)]
+    [TestCase("analysis = survival, formula = \"Surv(days, cause) ~ I(age < 70)\", times = [50, 100, 200]", 1)]
+    [TestCase("analysis = validate, target = sick, prediction = \"age / 150\"", 3)]
+    public async Task Each_figure_is_a_valid_file_of_SVG_and_the_report_has_the_methods(string keys, int figures)
+    {
+        var result = await Paper.RunAsync(keys);
+
+        var files = Figures.List(result).Select(figure => XDocument.Parse(Pages.Render(figure))).ToList();
+        Assert.That(files.Select(file => $"{file.Root!.Name}"), Has.Exactly(figures).EqualTo("{http://www.w3.org/2000/svg}svg"));
+        Assert.That(string.Concat(files), Does.Not.Contain("NaN"));
+        Assert.That(Pages.Render(result), Does.Contain("We analysed 600 patients of 4 hospitals."));
+    }
+}
