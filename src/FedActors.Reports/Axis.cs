@@ -59,7 +59,7 @@ public sealed record Axis(
         // There is room for five labels.
         var shown = within.Count <= 5 ? within : [.. within.Where(tick => tick is 0.01 or 0.1 or 1 or 10 or 100)];
         if (within.Count == 1)
-            shown = [.. ((double[])[0.8, 0.9, 1, 1.1, 1.25]).Where(tick => tick >= low && tick <= high)];
+            shown = [.. ((double[])[0.6, 0.8, 1, 1.25, 1.6]).Where(tick => tick >= low && tick <= high)];
         return new Axis(
             name, low, high, [.. shown.Select(tick => (tick, tick.ToString(CultureInfo.InvariantCulture)))],
             IsLog: true);

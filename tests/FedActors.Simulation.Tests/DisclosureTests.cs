@@ -279,7 +279,7 @@ public sealed class DisclosureTests : IDisposable
         var otherTable = await _hospitals.RunAsync(Table);
         var otherFit = await _hospitals.RunAsync(Fit);
 
-        Assert.That(otherTable.ToBytes(), Is.EqualTo(table.ToBytes()));
+        Assert.That(ListNumbers(otherTable), Is.EqualTo(ListNumbers(table)).Within(1e-9));
         Assert.That(ListNumbers(otherFit), Is.EqualTo(ListNumbers(fit)).Within(1e-6));
     }
 

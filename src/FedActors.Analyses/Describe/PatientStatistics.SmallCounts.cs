@@ -46,13 +46,24 @@ public sealed partial record PatientStatistics
                 .Concat(column.Words.Index().Where(word => IsSmall(word.Item.Patients
                     - word.Item.ByTarget.Where((_, g) => !groups.Contains(g)).Sum())).Select(word => word.Index))
                 .Concat(hidden).ToHashSet();
+            // The missing values are a cell of the table too. The counts of the words would reveal it.
+            var hidesMissing = Noise == 0 && IsSmall(column.Missing);
+            var hidesMissingOfGroups = hidesMissing
+                || Noise == 0 && Groups.Zip(column.KnownByTarget).Any(one => IsSmall(one.First.Patients - one.Second));
+            var rarest = column.Words.Index().Where(word => word.Item.Patients > 0).OrderBy(word => word.Item.Patients)
+                .Select(word => word.Index).Take(1);
+            if (hidesMissing && hidden.Count == 0)
+                hidden.UnionWith(rarest);
+            if (hidesMissingOfGroups && inGroups.Count == 0)
+                inGroups.UnionWith(rarest);
+            inGroups.UnionWith(hidden);
             return column with
             {
-                Known = IsSmall(column.Known) ? -1 : column.Known,
+                Known = IsSmall(column.Known) || hidesMissing ? -1 : column.Known,
                 // Only the shares of words need these counts.
                 KnownByTarget = column.Words.IsEmpty
                     ? []
-                    : [.. column.KnownByTarget.Select((known, g) => groups.Contains(g) ? -1 : known)],
+                    : [.. column.KnownByTarget.Select((known, g) => groups.Contains(g) || hidesMissingOfGroups ? -1 : known)],
                 Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
                 Mean = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Mean,
                 Deviation = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Deviation,

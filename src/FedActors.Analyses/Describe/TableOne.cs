@@ -114,7 +114,10 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
         if (!IsExact || counted is null)
             return;
         double[] yes = [.. column.MediansByTarget.Zip(counted.KnownByTarget, (share, known) => known == 0 ? 0 : Math.Round(share * known))];
-        AddRow(column.Column, "yes", "patients", Math.Round(column.Mean * counted.Known), yes);
+        // A count and its share reveal how many patients have a value.
+        if (all.Groups.Zip(counted.KnownByTarget).Any(one => _small.IsSmall(one.First.Patients - one.Second)))
+            Array.Fill(yes, double.NaN);
+        AddRow(column.Column, "yes", "patients", Math.Round(column.Mean * Show(column.Known)), yes);
         CompareCounts(column.Column, group => [counted.KnownByTarget[group] - yes[group], yes[group]]);
     }
 

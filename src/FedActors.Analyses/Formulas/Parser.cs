@@ -105,6 +105,9 @@ internal sealed class Parser
         var token = Take();
         if (token.Kind != TokenKind.Name || !TryTake("("))
             return new Syntax(token);
+        // Otherwise, `+`(a) would pass for the operator.
+        if (Syntax.QuoteName(token.Text) != token.Text)
+            throw _source.Refuse(token.At, $"'{token.Text}' is not a function.");
         var arguments = ImmutableArray.CreateBuilder<Syntax>();
         while (!TryTake(")"))
         {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using FedActors.Core.Faults;
 
 namespace FedActors.Analyses.Formulas;
@@ -17,7 +18,7 @@ internal sealed record SurvivalOutcome(Expression? Start, Expression Time, Expre
         if (!call.Calls("Surv") || call.Arguments.Length is not (2 or 3))
             throw formula.Refuse("The outcome must be a time and an event.", "Write Surv(days, died) before the ~.");
         var arguments = binder.RequireArguments(call, call.Arguments.Length);
-        var start = arguments.Length == 3 ? binder.BindNumber(arguments[0]) : null;
+        var start = arguments.Length == 3 ? MergeTies(binder.BindNumber(arguments[0])) : null;
         var status = binder.BindCategory(arguments[^1]);
         // Nothing but the dictionary says which value means censored. R would guess for the codes 1 and 2.
         if (status.Kind == ValueKind.Category && status.Column is null && status.Levels[0] != "0")
@@ -26,6 +27,14 @@ internal sealed record SurvivalOutcome(Expression? Start, Expression Time, Expre
         if (status.Levels.Length < (status.Column is null ? 2 : 3))
             throw binder.Source.Refuse(arguments[^1], $"Nothing says which value of '{status.Name}' is the event.",
                 $"Compare it with that value: {status.Name} == '{status.Levels.LastOrDefault()}'.");
-        return new SurvivalOutcome(start, binder.BindNumber(arguments[^2]), status);
+        return new SurvivalOutcome(start, MergeTies(binder.BindNumber(arguments[^2])), status);
     }
+
+    // 5.3 - 5.2 and 0.1 are one time, although their last bits differ. R merges such times too ("timefix").
+    private static Expression MergeTies(Expression time) =>
+        time with { Bind = Expression.Combine(ValueKind.Number, values => KeepTenDigits(values[0]), time).Bind };
+
+    private static double KeepTenDigits(double time) => double.IsInteger(time)
+        ? time
+        : double.Parse(time.ToString("E9", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
 }

@@ -73,6 +73,8 @@ internal sealed class CountCohort(JobPlan job, Selection selection) : IAnalysis
         if (counts.WithLostRows > 0)
             result = result.Warn(FaultNumber.RowsLeftOut, "Some patients have rows that are left out. Their other rows "
                 + "count, but an event in a lost row does not. This can bias the result.");
+        foreach (var rule in selection.RowRules.Where((rule, k) => rule.Warns && counts.LeftOut[k] > 0))
+            result = result.Warn(FaultNumber.RowsLeftOut, $"Some patients are left out, because {rule.Reason}.");
         foreach (var (value, _) in selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
             result = result.Warn(FaultNumber.RowsLeftOut, $"'{Shorten(value.Name)}' has no value for some "
                 + "patients who have all its columns, as with the logarithm of 0, or a category that a model does not "

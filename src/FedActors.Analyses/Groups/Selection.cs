@@ -6,7 +6,8 @@ using FedActors.Core.Faults;
 namespace FedActors.Analyses.Groups;
 
 /// <summary>A row is left out unless the condition is true.</summary>
-internal sealed record RowRule(string Reason, Expression Keeps);
+/// <param name="Warns">Whether the rule finds faults in the data, and not only gaps.</param>
+internal sealed record RowRule(string Reason, Expression Keeps, bool Warns = false);
 
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
 internal sealed record ValueRule(Expression IsWrong, Fault Fault);
@@ -66,10 +67,12 @@ internal sealed class Selection
     {
         var (start, time, status) = outcome;
         Need(key, outcome.Values);
-        Keep($"'{time.Name}' is below 0", time.Test(value => value >= 0));
+        _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.Test(value => value >= 0), Warns: true));
         if (start is not null)
-            Keep($"'{start.Name}' is not before '{time.Name}'",
-                Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time));
+        {
+            var isAtRisk = Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time);
+            _rowRules.Add(new RowRule($"'{start.Name}' is not before '{time.Name}'", isAtRisk, Warns: true));
+        }
         Count(new Grouping(key, new Variable(status)));
         Event = status.Test(level => level > 0);
     }

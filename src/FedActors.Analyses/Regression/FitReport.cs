@@ -169,7 +169,7 @@ internal sealed class FitReport(JobPlan plan, double[] point, Search? search, Pr
         var constant = plan.Model.Kind == ModelKind.Cox ? "varies within no hospital" : "never varies";
         var consequence = IsPenalised || search is null
             ? "Inputs that repeat each other share their effect."
-            : "The fit leaves such a term out, as R does.";
+            : "The fit leaves such a term out.";
         return $"These terms are aliased: {NameTerms(_aliased)}. Each follows from earlier inputs, or {constant}. "
             + $"{consequence} Remove the needless inputs from the job.";
     }

@@ -51,6 +51,10 @@ internal sealed class RegressionReport
             return result.Warn(FaultNumber.NotConverged, $"The fit has not converged in {_estimates.Search.Sums} steps, "
                 + "so it has no estimates. Look for separation, and for extreme values of the terms.");
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
+        var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
+        if (_job.Settings.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
+            result = result.Warn(FaultNumber.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', "
+                + "but the formula has no such term. Add it to estimate its effect.");
         foreach (var term in Model.Formula.Terms)
             result = result.Add(_estimates.Test(term.Name, Columns.Where(k => _design.Columns[k].Term == term)));
         if (_method.IsCox)
@@ -110,7 +114,7 @@ internal sealed class RegressionReport
             { IsFirth: true } => "Firth's penalised likelihood",
             _ => "maximum likelihood",
         };
-        yield return $"We fitted {name}, {Model.Formula.Text}, by {criterion}. The estimates are those of the pooled rows.";
+        yield return $"We fitted {name}, {Model.Formula.Text}, by {criterion}. The same model gives the same estimates on the pooled rows.";
         if (Model.Outcome is { Column.Values: [_, var yes] })
             yield return $"The event is {Model.Outcome.Name} = {yes}.";
         if (_method.IsCox)
@@ -159,7 +163,7 @@ internal sealed class RegressionReport
         if (_estimates.Search.Aliased.Length > 0)
             yield return (FaultNumber.Aliased, $"These terms are aliased: {Name(_estimates.Search.Aliased.Contains)}. Each "
                 + $"follows from earlier ones, or {(_method.HasIntercept ? "never varies" : "varies within no stratum")}. "
-                + "The fit leaves such a term out, as R does.");
+                + "The fit leaves such a term out.");
         foreach (var term in Model.Formula.Terms.Where(term => !_design.Columns.Any(column => column.Term == term)))
             yield return (FaultNumber.Aliased, $"'{term.Name}' has no coefficient, because all patients have one value.");
         if (final.Sums.Counts.IsClustered && Errors != StandardErrors.Cluster)

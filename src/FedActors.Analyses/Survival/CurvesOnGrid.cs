@@ -42,8 +42,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
             {
                 var name = survival.NameGroup(group) + (survival.Causes > 1 ? $"; {survival.NameCause(cause)}" : "");
                 result = Small.IsSmall(table.CountEvents(cause))
-                    ? result.Warn(FaultNumber.GroupHidden,
-                        $"The curve of {name} is hidden, because it has fewer than {Small.Minimum} events.")
+                    ? Hide(name, result)
                     : result.Add(Trace(table, cause) with { Group = name });
             }
         }
@@ -59,6 +58,11 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
             + $"rounded up to a grid of {survival.Times.Length} times. The curves pool the patients of all hospitals, "
             + $"and end where fewer than {Small.Minimum} are at risk.");
     }
+
+    // With the other curves, the total of the events would reveal those of the hidden curve.
+    private JobResult Hide(string name, JobResult result) =>
+        (result with { Patients = result.Patients! with { Events = double.NaN } }).Warn(FaultNumber.GroupHidden,
+            $"The curve of {name} is hidden, because it has fewer than {Small.Minimum} events.");
 
     private double[] Count(JobPatients patients)
     {
@@ -80,7 +84,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         {
             if (table.AtRisk[k] < Small.Minimum)
                 break;
-            var share = isSurvival ? Math.Max(0, 1 - incidence) : incidence;
+            var share = isSurvival ? table.GetSurvival(k) : incidence;
             var (low, high) = LifeTable.Bound(share, error);
             points.Add([survival.Times[k], share, error, low, high, table.AtRisk[k], Small.Hide(table.AtRisk[k + 1])]);
         }

@@ -44,6 +44,9 @@ internal sealed class LifeTable
         return interval * MeasureInterval(causes) + (isEarly ? causes + 1 : cause);
     }
 
+    /// <summary>The share without any event at the end of an interval.</summary>
+    public double GetSurvival(int interval) => _survival[interval + 1];
+
     /// <summary>The events of a cause until the last time of the grid.</summary>
     public double CountEvents(int cause) => _intervals[..^1].Sum(counts => counts[cause]);
 

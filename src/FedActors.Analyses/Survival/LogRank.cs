@@ -1,13 +1,15 @@
-//  The stratified log-rank test
-//      Each hospital is a stratum. It compares its own patients at each time of an event, and sends only the totals.
-//  Source:   Mantel, Cancer Chemother. Rep. 1966;50:163; R's survdiff.
-
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
+
+//  The stratified log-rank test
+//      Each hospital is a stratum. It compares its own patients at each time of an event, and sends only the totals.
+//  Source:   Mantel, Cancer Chemother. Rep. 1966;50:163; R's survdiff.
+
 
 namespace FedActors.Analyses.Survival;
 
@@ -38,15 +40,21 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var observed = totals[..Groups];
             var expected = totals[Groups..(2 * Groups)];
             var name = survival.Causes > 1 ? $"log-rank: {survival.NameCause(cause)}" : "log-rank";
-            result = result.Add(Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
-                (i, j) => totals[2 * Groups + PackedUpper.Locate(Groups, i, j)]));
+            var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
+                (i, j) => totals[2 * Groups + PackedUpper.Locate(Groups, i, j)]);
+            result = result.Add(test);
+            if (test.Df < patients.Count(count => count > 0) - 1)
+                result = result.Warn(FaultNumber.EstimateMissing, $"The test '{name}' does not compare all groups. "
+                    + "It compares patients within a hospital or stratum, and some groups never meet there.");
             var events = small.HideParts(observed);
             var others = small.HideParts([.. patients.Zip(observed, (all, some) => all - some)]);
             foreach (var group in Enumerable.Range(0, Groups).Where(group => patients[group] > 0))
             {
                 var shown = double.IsNaN(others[group]) ? double.NaN : events[group];
+                // The expected events add up to the observed ones.
+                var expectedShown = double.IsNaN(shown) ? double.NaN : expected[group];
                 string[] labels = [survival.NameGroup(group), survival.NameCause(cause)];
-                rows.Add(new ResultRow([.. labels], [patients[group], shown, expected[group]]));
+                rows.Add(new ResultRow([.. labels], [patients[group], shown, expectedShown]));
             }
         }
         var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));

@@ -1,28 +1,40 @@
 using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Validation;
 
 /// <summary>Tests probabilities of yes or no.</summary>
-/// <param name="share">The share of yes. The bins are finest there.</param>
+/// <param name="share">The share of yes.</param>
 /// <param name="threshold">The probability from which a case counts as positive.</param>
 /// <param name="specificity">The result also gives the threshold that reaches this specificity.</param>
 internal sealed class BinaryTest(double share, double threshold, double specificity) : ModelTest
 {
     // The ratios. Each of the three thresholds has a sensitivity and a specificity.
-    private const int Influence = 0, Accuracy = 1, Loss = 2, Risk = 3, Brier = 4, Thresholds = 5, Calibration = 11;
+    private const int Influence = 0, Accuracy = 1, Loss = 2, Risk = 3, Brier = 4, Binning = 5;
+    private const int Thresholds = 6, Calibration = 12;
     private const int MostPoints = 200;
+
+    // For each decision: the rows above it with and without the outcome, and the patients of all four cells.
+    private const int DecisionLength = 6;
+
+    // A paper gives an AUROC with two decimals.
+    private const double VisibleError = 0.005;
 
     /// <summary>The risks at which the test gives the net benefit.</summary>
     public double[] Decisions { get; init; } = [];
 
     internal override int HistogramLength => 2 * Bins;
 
-    private double Centre => share is > 0 and < 1 ? Logit(share) : 0;
+    /// <summary>Where the logits of the predictions lie. The default suits a calibrated model.</summary>
+    public Spread Logits { get; init; } = new(share is > 0 and < 1 ? Logit(share) : 0, 1);
+
+    private double Scale => Math.Max(Logits.Deviation, 1e-6);
 
     internal override Tally CreateTally() =>
-        Tally.Create(2 * Decisions.Length, RatioSums.Length * (Calibration + 2 * MostGroups));
+        Tally.Create(DecisionLength * Decisions.Length, RatioSums.Length * (Calibration + 2 * MostGroups));
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
@@ -42,11 +54,9 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         RatioSums.AddMean(tally, Loss, rows, row => ComputeLoss(isCase[row] ? risks[row] : 1 - risks[row]));
         RatioSums.AddMean(tally, Risk, rows, row => risks[row]);
         RatioSums.AddMean(tally, Brier, rows, row => Math.Pow(rows.Truth.Labels[row] - risks[row], 2));
-        for (var row = 0; row < risks.Length; row++)
-        {
-            for (var k = 0; k < Decisions.Length && risks[row] >= Decisions[k]; k++)
-                tally.Counts[2 * k + (isCase[row] ? 0 : 1)]++;
-        }
+        MeasureBinning(rows, bins, tally);
+        foreach (var (k, limit) in Decisions.Index())
+            CountDecision(rows, limit).CopyTo(tally.Counts, DecisionLength * k);
         foreach (var (k, limit) in ListThresholds(histogram).Index())
         {
             RatioSums.AddShare(tally, Thresholds + 2 * k, rows, row => risks[row] >= limit, row => isCase[row]);
@@ -84,34 +94,61 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             PredictedRisk = RatioSums.Read(tally, Risk).Value,
             ObservedRisk = found.Denominator / rows,
         };
+        var binning = RatioSums.Read(tally, Binning).Value;
+        if (Math.Abs(binning) > VisibleError)
+            result = result.Warn(FaultNumber.AssumptionDoubtful, "Many predictions are so close that they count as "
+                + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
+        var fewestRows = result.MinimumCount * rows / accuracy.Patients;
         return (result with { Metrics = metrics })
-            .Add(TabulateThresholds(histogram, tally))
-            .Add(NameRoc(TraceRoc(histogram, ranks, result.MinimumCount * rows / accuracy.Patients)))
+            .Add(TabulateThresholds(histogram, tally, fewestRows))
+            .Add(NameRoc(TraceRoc(histogram, ranks, fewestRows)))
             .Add(NameCalibration(ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundShare())))
             .Add(TraceNetBenefit(tally, found.Denominator, rows, new SmallCounts(result.MinimumCount)))
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
 
+    // Among its own patients, a hospital knows how much the bins change the AUROC. The ratio weighs it by its rows.
+    private static void MeasureBinning(Predictions rows, int[] bins, Tally tally)
+    {
+        var labels = rows.Truth.Labels.ToArray();
+        var pairs = labels.Sum() * (labels.Length - labels.Sum());
+        if (pairs == 0)
+            return;
+        var exact = BinaryEvaluation.Auroc(rows.Answers.Span, labels);
+        var binned = BinaryEvaluation.Auroc(Array.ConvertAll(bins, bin => (double)bin), labels);
+        tally.Reals[Binning * RatioSums.Length] = (exact - binned) * labels.Length;
+        tally.Reals[Binning * RatioSums.Length + 1] = labels.Length;
+    }
+
+    // The cells are: a case above the limit, another row above it, a case below it, another row below it.
+    private static double[] CountDecision(Predictions rows, double limit)
+    {
+        var cells = new List<int>[] { [], [], [], [] };
+        for (var row = 0; row < rows.Truth.Rows; row++)
+        {
+            var cell = (rows.Answers.Span[row] >= limit ? 0 : 2) + (rows.Truth.Labels[row] == 1 ? 0 : 1);
+            cells[cell].Add(rows.Patients.IsEmpty ? row : rows.Patients.Span[row]);
+        }
+        return [cells[0].Count, cells[1].Count, .. cells.Select(patients => patients.Distinct().Count())];
+    }
+
     // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565. A point tells how many patients are above its risk.
     private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, SmallCounts small)
     {
         var points = new List<double[]>();
-        foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(2)))
+        foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(DecisionLength)))
         {
             var harm = risk / (1 - risk);
-            var isHidden = double.IsNaN(small.HidePart(above[0], cases) + small.HidePart(above[1], rows - cases));
+            var isHidden = above[2..].Any(small.IsSmall);
             var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
             points.Add([risk, benefit, (cases - harm * (rows - cases)) / rows]);
         }
         return new ResultCurve("net-benefit", ["threshold", "netBenefit", "treatAll"], [.. points]);
     }
 
-    private int[] ListBins(Predictions rows)
-    {
-        var centre = Centre;
-        return Array.ConvertAll(rows.Answers.ToArray(), risk => FindBin(Logit(risk) - centre));
-    }
+    private int[] ListBins(Predictions rows) =>
+        Array.ConvertAll(rows.Answers.ToArray(), risk => FindBin((Logit(risk) - Logits.Mean) / Scale));
 
     private double[] ListThresholds(double[] histogram)
     {
@@ -120,11 +157,11 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         for (var cleared = 0.0; bin < Bins && cleared < wanted; bin++)
             cleared += histogram[bin];
         var place = 2.0 * bin / Bins - 1;
-        var edge = 1 / (1 + Math.Exp(-Centre - place / (1 - Math.Abs(place))));
+        var edge = 1 / (1 + Math.Exp(-Logits.Mean - Scale * place / (1 - Math.Abs(place))));
         return [threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
     }
 
-    private ResultTable TabulateThresholds(double[] histogram, Tally tally)
+    private ResultTable TabulateThresholds(double[] histogram, Tally tally, double fewestRows)
     {
         string[] reasons =
             ["the choice of this report", "more likely than not", $"clears {100 * specificity:0.#} % of the others"];
@@ -134,6 +171,11 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             var cleared = RatioSums.Read(tally, Thresholds + 2 * k + 1);
             var right = found.Value * found.Denominator;
             var wrong = (1 - cleared.Value) * cleared.Denominator;
+            // Such a threshold would tell the outcomes of the few patients whom it sets apart.
+            var above = Math.Round(right + wrong);
+            var apart = Math.Min(above, found.Denominator + cleared.Denominator - above);
+            if (apart > 0 && apart < fewestRows)
+                return new ResultRow([reasons[k]], [limit, double.NaN, double.NaN, double.NaN]);
             return new ResultRow([reasons[k]], [limit, found.Value, cleared.Value, right / (right + wrong)]);
         });
         return new ResultTable("thresholds",

@@ -25,6 +25,8 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         yield return new Publication(new Disclosure(MostRounds: 0), (_, result) => Explain(result));
         yield return new TestPredictions(regression.Job, CreateModel,
             "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
+        if (regression.Settings.FamilyName != "gaussian")
+            yield return new CountLongSteps(regression);
     }
 
     private JobResult Explain(JobResult result) => result.Explain(
@@ -48,18 +50,26 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
 
     private static Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)
     {
+        rows = method.Prepare(rows, fit, fit.Search!.Point);
+        if (LeaveOut(method, fit, rows) is not { } without)
+            return null;
+        var scores = Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, without));
+        var truth = method.IsGaussian ? rows.Outcomes : Outcomes.Binary([.. rows.Labels]);
+        return new Predictions(scores.Select(method.Family!.Predict).ToArray(), truth) { Patients = rows.UnitOfRow };
+    }
+
+    /// <summary>The coefficients without these prepared rows; null if the other hospitals cannot estimate them.
+    /// </summary>
+    public static double[]? LeaveOut(FitMethod method, Fit fit, PatientTable rows)
+    {
         var point = fit.Search!.Point;
         var all = fit.Final!.Sums.Derivatives;
-        rows = method.Prepare(rows, fit, point);
         var own = method.Differentiate(rows, fit, point);
         var others = Derivatives.Read([.. all.ToNumbers().Zip(own.ToNumbers(), (total, part) => total - part)], point.Length);
         var free = method.Objective.ListFree(fit.Search.Aliased);
         var hessian = new Cholesky(others.ReadCurvature, free, LeastShare);
         if (hessian.Kept.Count < free.Length || free.Any(k => others.ReadCurvature(k, k) < LeastShare * all.ReadCurvature(k, k)))
             return null;
-        double[] without = [.. point.Zip(hessian.Solve(others.Gradient), (value, step) => value - step)];
-        double[] answers = [.. Enumerable.Range(0, rows.Rows).Select(row => method.Family!.Predict(rows.Score(row, without)))];
-        var truth = method.IsGaussian ? rows.Outcomes : Outcomes.Binary([.. rows.Labels]);
-        return new Predictions(answers, truth) { Patients = rows.UnitOfRow };
+        return [.. point.Zip(hessian.Solve(others.Gradient), (value, step) => value - step)];
     }
 }

@@ -46,6 +46,8 @@ public abstract class ModelTest
         var other => throw new ArgumentOutOfRangeException(nameof(plan), other, "This outcome has no predictions."),
     };
 
+    internal static double Logit(double probability) => Math.Log(probability / (1 - probability));
+
     /// <summary>A hospital's part of the first sum.</summary>
     internal abstract void CountScores(Predictions rows, double[] histogram);
 
@@ -63,8 +65,6 @@ public abstract class ModelTest
         var z = Math.Clamp(distance, -1e9, 1e9);
         return Math.Clamp((int)((1 + z / (1 + Math.Abs(z))) * bins / 2), 0, bins - 1);
     }
-
-    private protected static double Logit(double probability) => Math.Log(probability / (1 - probability));
 
     private protected static double ComputeLoss(double probability) =>
         -Math.Log(Math.Max(probability, BinaryEvaluation.SmallestProbability));

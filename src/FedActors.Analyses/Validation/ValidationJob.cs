@@ -58,10 +58,14 @@ internal sealed class ValidationJob
 
     private TestedModel CreateModel(State state)
     {
-        var spread = state.Find<Spread>()!;
+        var (spread, logits) = state.Find<OutcomeRanges>()!;
         var threshold = _job.Evaluation.Threshold ?? BinaryEvaluation.ThresholdFor(spread.Mean);
         var test = _model.Outcome == OutcomeKind.Binary
-            ? new BinaryTest(spread.Mean, threshold, _job.Evaluation.Specificity) { Decisions = _decisions }
+            ? new BinaryTest(spread.Mean, threshold, _job.Evaluation.Specificity)
+            {
+                Decisions = _decisions,
+                Logits = logits,
+            }
             : ModelTest.Create(_job with { Model = _job.Model with { Outcome = _model.Outcome } }, spread, threshold);
         return new TestedModel(_model.CreatePredictor(state, _selection), test);
     }

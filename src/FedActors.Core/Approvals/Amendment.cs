@@ -4,7 +4,8 @@ namespace FedActors.Core.Approvals;
 
 /// <summary>
 /// The rules for a job that its approved study has not planned. With noise, it runs within the study's budget. Without
-/// noise, it waits for the officer, unless the approval allows a number of such jobs. With arithmetic, it always waits.
+/// noise, it waits for the officer, unless the approval allows a number of such jobs. With arithmetic, or with figures
+/// of single hospitals, it always waits.
 /// </summary>
 public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry entry)
 {
@@ -12,6 +13,14 @@ public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry ent
 
     /// <summary>Whether the job takes one of the approval's unplanned jobs when it begins.</summary>
     public bool UsesAllowance => entry.Decision is null && !_job.HasNoise;
+
+    /// <summary>What no allowance covers in this job; null if there is nothing.</summary>
+    public string? Concern => _job.Limits switch
+    {
+        { ShowsHospitals: true } => "shows figures of single hospitals",
+        { HasArithmetic: true } => "computes with columns",
+        _ => null,
+    };
 
     /// <summary>Whether the job waits for the officer.</summary>
     public bool NeedsDecision
@@ -21,7 +30,7 @@ public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry ent
             if (entry.Decision is not null || entry.Begun is not null)
                 return false;
             var hasAllowance = ListBegun().Count(other => other.IsAllowance) < study.Approval!.UnplannedJobs;
-            return _job.Limits.HasArithmetic || UsesAllowance && !hasAllowance;
+            return Concern is not null || UsesAllowance && !hasAllowance;
         }
     }
 

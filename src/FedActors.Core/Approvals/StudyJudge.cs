@@ -143,10 +143,11 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (!amendment.FitsBudget)
             return Refuse(job, FaultNumber.StudyBudgetSpent,
                 $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
-        return amendment.NeedsDecision
-            ? Wait(job, FaultNumber.ApprovalPending,
-                "The study has not planned this job, so it waits for the data officer.")
-            : null;
+        if (!amendment.NeedsDecision)
+            return null;
+        var concern = amendment.Concern is null ? "" : $", and it {amendment.Concern}";
+        return Wait(job, FaultNumber.ApprovalPending,
+            $"The study has not planned this job{concern}, so it waits for the data officer.");
     }
 
     // With plain sums, the hub sees each update anyway.

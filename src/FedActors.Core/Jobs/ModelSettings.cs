@@ -25,10 +25,9 @@ public static class ModelSettings
         };
         Write(model, description);
         if (model.Kind == ModelKind.External)
-        {
             description["layout"] = new JsonArray([.. model.Tensors.Select(line => JsonValue.Create(line))]);
+        if (model.Kind == ModelKind.External || model.Element == ElementType.Float32)
             description["numbers"] = EnumText.Of(model.Element);
-        }
         if (model.Outcome == OutcomeKind.Binary && plan.Evaluation.Threshold is { } threshold)
             description["threshold"] = threshold;
         if (plan.Evaluation.Horizon is { } horizon)

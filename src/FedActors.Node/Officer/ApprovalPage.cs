@@ -159,7 +159,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         var allowed = review.Study.Approval?.UnplannedJobs ?? 0;
         yield return allowed == 0
             ? "Any other job without noise waits for your decision."
-            : $"You have allowed {allowed} other jobs without noise. Further ones wait for your decision.";
+            : $"You have allowed {allowed} other jobs without noise. Further ones wait for your decision, "
+                + "and so does each that computes with columns or shows single hospitals.";
     }
 
     private static string DescribeStage(StudyReview review, JobEntry job) => job switch

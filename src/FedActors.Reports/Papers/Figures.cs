@@ -93,7 +93,7 @@ public static class Figures
         var y = Axis.Around(isSurvival ? "Survival" : "Cumulative incidence", shares.Append(start), 0, 1, isShare: true);
         // Numbers at risk are known only at the times of the grid.
         var ticks = ChooseTicks([0, .. curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point[0])]);
-        var x = new Axis("Time", 0, end, [.. ticks.Select(tick => (tick, ResultText.Short(tick, 6)))]);
+        var x = new Axis(NameTime(result), 0, end, [.. ticks.Select(tick => (tick, ResultText.Short(tick, 6)))]);
         var lines = curves.Select((curve, k) => new Line([[0, start], .. curve.Points], NameStyle(k), curve.Group!, IsStep: true)
         {
             Band = [[0, start, start], .. curve.Points.Select(point => (double[])[point[0], point[3], point[4]])],
@@ -105,6 +105,10 @@ public static class Figures
             AtRisk = [.. groups.Select(curve => new RiskLine(NameStyle(curve.Index), time => CountRemaining(curve.Item, time)))],
         };
     }
+
+    // With times, the formula begins with a column: Surv(days, died).
+    private static string NameTime(JobResult result) =>
+        result.Formula?.Split('(', ',') is [_, var column, _, ..] ? $"Time ({column})" : "Time";
 
     private static string NameStyle(int place) => $"group group-{place % Styles}";
 

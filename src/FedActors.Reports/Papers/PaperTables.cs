@@ -51,10 +51,15 @@ public static class PaperTables
         ? ResultText.Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width)))
         : ResultText.Short(value);
 
-    // A ratio for one year or one mmHg needs more digits than two.
-    private static string WriteRatio(double ratio, double width) => width is > 0 and < 0.04 && ratio is > 0.1 and < 10
-        ? ResultText.Fixed(ratio, (int)Math.Ceiling(-Math.Log10(width / 4)))
-        : ResultText.Ratio(ratio);
+    // Three digits, or two decimals below 1. A narrow interval, as for one year or one mmHg, needs more.
+    private static string WriteRatio(double ratio, double width)
+    {
+        if (ratio is not (> 1e-4 and < 1e4))
+            return ResultText.Short(ratio);
+        var usual = ratio < 0.1 ? 1 - Math.Floor(Math.Log10(ratio)) : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));
+        var needed = width > 1e-9 ? Math.Ceiling(-Math.Log10(ratio * width / 4)) : 0;
+        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(usual, needed)));
+    }
 
     private static string WriteInterval(double value, Interval? interval, Func<double, string> write)
     {
@@ -75,7 +80,8 @@ public static class PaperTables
             {
                 Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
             };
-        return new TextTable("estimates", "Estimates", ["Term", NameEffect(result), "p"], [.. rows])
+        var title = result.FindTable("balance") is null ? "Estimates" : "Estimates, weighted by the propensity score";
+        return new TextTable("estimates", title, ["Term", NameEffect(result), "p"], [.. rows])
         {
             Note = "An estimate is for one unit of its column. A category is compared with its reference. "
                 + (result.Ratio is not null && result.Terms[0].Name == "(Intercept)" ? "The intercept is no ratio, but the baseline. " : "")

@@ -238,6 +238,19 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
+    [TestCase("formula = \"age ~ 1\"", Verdict.Approved)]
+    [TestCase("formula = \"age ~ 1\", by-hospital = on", Verdict.Pending)]
+    [TestCase("formula = \"I(age / 10) ~ 1\"", Verdict.Pending)]
+    [TestCase("formula = \"age ~ 1\", patients-per-coefficient = 1", Verdict.Refused)]
+    public void An_allowance_covers_only_a_plain_regression_within_the_policy(string keys, Verdict verdict)
+    {
+        Approve(unplannedJobs: 1);
+
+        var offer = Submit("other", $"analysis = regression, family = gaussian, {keys}");
+
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict), Judge.Judge(offer).ToString());
+    }
+
     [Test]
     public void A_stolen_key_cannot_fill_the_disk_with_studies_that_nobody_approves()
     {

@@ -47,7 +47,7 @@ public sealed class FormulaTests
         Assert.That(formula.Variables.Single().Value.Evaluate(Patients)[0], Is.EqualTo(value));
     }
 
-    [TestCase("y ~ age + sxe", 11, "Did you mean 'sex'?")]
+    [TestCase("y ~ age + sexx", 11, "Did you mean 'sex'?")]
     [TestCase("y ~ age^2", 8, "I(age^2)")]
     [TestCase("y ~ age / 10", 9, "I()")]
     [TestCase("y ~ age + (1 | hospital)", 14, "Random effects")]

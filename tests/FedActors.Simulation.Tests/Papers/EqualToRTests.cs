@@ -8,44 +8,42 @@ public sealed class EqualToRTests
     private static JsonArray MadeUpCases { get; } =
         JsonNode.Parse(File.ReadAllText(Path.Combine(Paper.Folder, "reference.json")))!.AsArray();
 
-    // The second value is the number of sums that the review's prototype needs.
-    [TestCase("logistic", 6)]
-    [TestCase("logistic-interaction-spline", 6)]
-    [TestCase("logistic-weights-hc0", 8)]
-    [TestCase("logistic-extreme-units", 6)]
-    [TestCase("gaussian", 2)]
-    [TestCase("gaussian-weights", 2)]
-    [TestCase("poisson-offset", 7)]
-    [TestCase("poisson-risk-ratio", 8)]
-    [TestCase("poisson-clustered", 9)]
-    [TestCase("negative-binomial", 12)]
-    [TestCase("aliased", 6)]
-    [TestCase("separation", 26)]
-    [TestCase("firth", 36)]
-    [TestCase("cox-efron", 8)]
-    [TestCase("cox-breslow", 8)]
-    [TestCase("cox-weights", 7)]
-    [TestCase("cox-start-stop", 8)]
-    [TestCase("log-rank", 1)]
-    [TestCase("kaplan-meier", 1)]
-    [TestCase("aalen-johansen", 1)]
-    [TestCase("propensity-ate", 13)]
-    [TestCase("propensity-att", 13)]
-    [TestCase("propensity-overlap", 13)]
-    [TestCase("heterogeneity-dl", 2)]
-    [TestCase("validation", 14)]
-    [TestCase("leave-one-out-stroke", 7)]
-    [TestCase("leave-one-out-heart", 7)]
-    [TestCase("leave-one-out-gaussian", 3)]
+    [TestCase("logistic")]
+    [TestCase("logistic-interaction-spline")]
+    [TestCase("logistic-weights-hc0")]
+    [TestCase("logistic-extreme-units")]
+    [TestCase("gaussian")]
+    [TestCase("gaussian-weights")]
+    [TestCase("poisson-offset")]
+    [TestCase("poisson-risk-ratio")]
+    [TestCase("poisson-clustered")]
+    [TestCase("negative-binomial")]
+    [TestCase("aliased")]
+    [TestCase("separation")]
+    [TestCase("firth")]
+    [TestCase("cox-efron")]
+    [TestCase("cox-breslow")]
+    [TestCase("cox-weights")]
+    [TestCase("cox-start-stop")]
+    [TestCase("log-rank")]
+    [TestCase("kaplan-meier")]
+    [TestCase("aalen-johansen")]
+    [TestCase("propensity-ate")]
+    [TestCase("propensity-att")]
+    [TestCase("propensity-overlap")]
+    [TestCase("heterogeneity-dl")]
+    [TestCase("validation")]
+    [TestCase("leave-one-out-stroke")]
+    [TestCase("leave-one-out-heart")]
+    [TestCase("leave-one-out-gaussian")]
     [Category(Needs.SharedData)]
-    public async Task Real_patients_give_the_figures_of_R(string name, int prototypeSums)
+    public async Task Real_patients_give_the_figures_of_R(string name)
     {
         var reference = new MethodCase(name);
 
         var result = await Paper.RunTextAsync(reference.WriteJob(), MethodCase.Folder);
 
         Assert.That(reference.Compare(result), Is.Empty);
-        await TestContext.Out.WriteLineAsync($"SUMS {name}: {result.Steps.Sum(step => step.Rounds)}, prototype: {prototypeSums}");
     }
 
     // reference.R writes these cases.

@@ -38,7 +38,7 @@ public sealed class PaperRulesTests
     }
 
     [TestCase($"{Logistic}, formula = \"sick ~ age\", privacy {{ mode = patient-distributed, epsilon = 1 }}", "no proof")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy.mode = patient-local", "no proof")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy { mode = patient-local, epsilon = 1 }", "no proof")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
     [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "not a count")]
@@ -62,6 +62,59 @@ public sealed class PaperRulesTests
     [TestCase("analysis = regresion", "not a known analysis")]
     public void A_job_that_would_mislead_is_refused_with_its_cause(string keys, string cause) =>
         Assert.That(() => Paper.RunAsync(keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));
+
+    [Test]
+    public async Task Times_that_differ_only_by_a_rounding_error_are_tied()
+    {
+        const string Query = "SELECT *, (age / 10)::DOUBLE AS s, ((age + days // 20) / 10)::DOUBLE AS u FROM 'ward.csv'";
+
+        var computed = await Paper.RunAsync($"{Cox}, formula = \"Surv(u - s, died) ~ sex\"", Query);
+        var whole = await Paper.RunAsync($"{Cox}, formula = \"Surv(t, died) ~ sex\"", "SELECT *, days // 20 AS t FROM 'ward.csv'");
+
+        Assert.That(computed.Terms[0].Estimate, Is.EqualTo(whole.Terms[0].Estimate).Within(1e-12));
+    }
+
+    [Test]
+    public async Task The_AUROC_of_a_score_does_not_depend_on_its_calibration()
+    {
+        var calibrated = await Paper.RunAsync("analysis = validate, target = sick, prediction = \"plogis(age / 20 - 4)\"");
+        var far = await Paper.RunAsync("analysis = validate, target = sick, prediction = \"plogis(5 + age / 1e4)\"");
+
+        Assert.That(far.Metrics!.Auroc, Is.EqualTo(calibrated.Metrics!.Auroc).Within(1e-3));
+    }
+
+    [Test]
+    public async Task A_threshold_that_sets_a_few_patients_apart_shows_nothing()
+    {
+        var result = await Paper.RunAsync("analysis = validate, target = sick, prediction = risk",
+            "SELECT *, if(row_number() OVER () <= 2, 0.9, age / 400) AS risk FROM 'ward.csv'");
+
+        Assert.That(result.FindTable("thresholds")!.Rows.Single(row => row.Values[0] == 0.5).Values[1..], Is.All.NaN);
+        Assert.That(result.FindCurve("net-benefit")!.Points.Single(point => point[0] == 0.5)[1], Is.NaN);
+    }
+
+    [Test]
+    public async Task No_subtraction_in_table_1_gives_a_few_missing_values()
+    {
+        var result = await Paper.RunAsync("analysis = describe, inputs = [arm, smokes], by = sex",
+            "SELECT hospital, sex, if(n <= 2, NULL, arm) AS arm, if(n <= 2, NULL, smokes = 1) AS smokes "
+            + "FROM (SELECT *, row_number() OVER (PARTITION BY sex) AS n FROM 'ward.csv')");
+
+        var rows = result.FindTable("patients")!.Rows.ToLookup(row => (row.Labels[0], row.Labels[2]), row => row.Values);
+        Assert.That(rows[("arm", "patients")].Count(cells => cells.All(double.IsNaN)), Is.EqualTo(1));
+        foreach (var hidden in new[] { ("arm", "missing"), ("arm", "share"), ("smokes", "missing"), ("smokes", "patients") })
+            Assert.That(rows[hidden].SelectMany(cells => cells), Is.Not.Empty.And.All.NaN, $"{hidden}");
+    }
+
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", leave-one-hospital-out = on", "far from those of a refit",
+        "SELECT * REPLACE (if(hospital = 'a', age > 55, sick = 1 AND age > 80) AS sick) FROM 'ward.csv'")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ site\"", "does not compare all groups",
+        "SELECT *, if(hospital = 'a', 'x', sex) AS site FROM 'ward.csv'")]
+    [TestCase($"{Cox}, formula = \"Surv(days - 50, died) ~ age\"", "is below 0", "FROM 'ward.csv'")]
+    [TestCase("analysis = validate, target = sick, prediction = risk", "count as tied",
+        "SELECT *, if(sex = 'F', 0.1, 0.9) + sick * 1e-7 AS risk FROM 'ward.csv'")]
+    public async Task A_method_that_does_not_suit_the_patients_says_so(string keys, string warning, string query) =>
+        Assert.That((await Paper.RunAsync(keys, query)).Warnings.Select(one => one.Text), Has.Some.Contain(warning));
 
     [TestCase($"{Logistic}, formula = \"sick ~ age\"", "Set errors = cluster")]
     [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age\", errors = cluster", "Surv(start, stop, event)")]

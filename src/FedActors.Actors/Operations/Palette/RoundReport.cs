@@ -142,6 +142,8 @@ public static class RoundReport
     public static string Evaluation(JobResult result)
     {
         var (isHeldOut, patients) = result.Evaluation!;
+        if (result.Analysis != JobPlan.Train)
+            return $"{Describe(result.Metrics!)} on {patients} patients";
         return $"{Describe(result.Metrics!)} of the final model on {patients} "
             + (isHeldOut ? "held-out patients" : "training patients");
     }

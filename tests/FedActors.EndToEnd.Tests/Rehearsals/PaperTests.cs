@@ -1,0 +1,98 @@
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.EndToEnd.Tests.Rehearsals;
+
+/// <summary>The analyses of a paper, on real node processes.</summary>
+[Platform(Include = "Linux")]
+[Parallelizable(ParallelScope.Self)]
+public sealed class PaperTests
+{
+    [TestCase("logistic-interaction-spline")]
+    [TestCase("cox-efron")]
+    [TestCase("log-rank")]
+    [TestCase("kaplan-meier")]
+    [TestCase("aalen-johansen")]
+    [TestCase("propensity-overlap")]
+    [TestCase("heterogeneity-dl")]
+    [TestCase("validation")]
+    [TestCase("leave-one-out-heart")]
+    [Category(Needs.SharedData)]
+    public void One_case_of_each_kind_gives_the_figures_of_R(string name)
+    {
+        using var job = new MadeUpJob();
+        var reference = new MethodCase(name);
+        File.WriteAllText(job.JobFile, reference.WriteJob());
+
+        Succeed("rehearse", job.JobFile, "--data", MethodCase.Folder, "--out", job.Out);
+
+        Assert.That(reference.Compare(Read(job.Out)), Is.Empty);
+    }
+
+    [Test]
+    [Category(Needs.SharedData)]
+    public void The_stroke_trial_gives_the_figures_of_its_README()
+    {
+        using var job = new MadeUpJob();
+
+        Succeed("rehearse", "samples/stroke-trial/study.conf", "--data", SharedFolder.Path("data/ist"), "--out", job.Out);
+
+        var aspirin = Read(job.PathOf("out", "results", "adjusted")).Terms.Single(term => term.Name == "aspirin");
+        var logRank = Read(job.PathOf("out", "results", "survival")).Tests!.Value[0];
+        var score = Read(job.PathOf("out", "results", "score")).Metrics!;
+        var readme = File.ReadAllText(Path.Combine(Checkout.Root, "samples", "stroke-trial", "README.md"));
+        Assert.That(readme, Does.Contain(FormattableString.Invariant($"aspirin | {Math.Exp(aspirin.Estimate!.Value):F7} ")));
+        Assert.That(readme, Does.Contain(FormattableString.Invariant($"chi-square | {logRank.Statistic:F6} ")));
+        Assert.That(readme, Does.Contain(FormattableString.Invariant($"prediction | {score.Auroc:F5} ")));
+        Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(7));
+    }
+
+    [TestCase("target = sick", "predictions=0.1 + 0.4 * task.weights['w'][0] * y, outcomes=y")]
+    [TestCase("evaluation.metrics.dice { minimum = 0, maximum = 1, better = higher }",
+        "metrics={'dice': 0 * y + task.weights['w'][0] / 4}")]
+    [Category(Needs.Programs)]
+    public void A_hospitals_program_tests_a_finished_model_on_all_patients(string keys, string sent)
+    {
+        Needs.RequireProgram(Needs.Python, "python3-numpy");
+        using var job = new MadeUpJob();
+        File.WriteAllText(job.PathOf("train.py"), $$"""
+            import csv, fedactors as fa, numpy as np
+            fa.init({"w": np.zeros(1)})
+            while fa.is_running():
+                task = fa.receive()
+                rows = csv.DictReader(open(task.data / "patients.csv"))
+                y = np.array([float(row["sick"]) for row in rows if row["held_out"] == "1"])
+                fa.send({"w": task.weights["w"] + 1}, 20, 1.0, {{sent}})
+            """);
+        using (var start = File.Create(job.PathOf("start.safetensors")))
+            Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
+        var common = $$"""
+            {{keys}}
+            data.trainer.command = ["{{Needs.Python}}", train.py]
+            data.query = "SELECT hospital, age, sick FROM 'patients.csv'"
+            """;
+        File.WriteAllText(job.JobFile, $$"""
+            job { name = fit, training.rounds = 2, model { kind = external, trainer = own, start = start.safetensors }
+            {{common}} }
+            """);
+        File.WriteAllText(job.PathOf("test.conf"), $"job {{ name = test, analysis = validate, model.from = fit, {common} }}");
+        Succeed("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("fit"));
+
+        Succeed("rehearse", job.PathOf("test.conf"), "--out", job.Out);
+        Succeed("simulate", job.PathOf("test.conf"), "--out", job.PathOf("simulated"));
+
+        var result = Read(job.Out);
+        var hasTarget = keys.StartsWith("target", StringComparison.Ordinal);
+        Assert.That(hasTarget ? result.Metrics!.Brier : result.Metrics!.Main, Is.EqualTo(hasTarget ? 0.01 : 0.5).Within(1e-4));
+        Assert.That(result.Patients!.Used, Is.EqualTo(300));
+        Assert.That(result.ToBytes(), Is.EqualTo(Read(job.PathOf("simulated")).ToBytes()));
+    }
+
+    private static void Succeed(params string[] arguments)
+    {
+        var ended = Fedactors.Run(arguments);
+        Assert.That(ended.ExitCode, Is.Zero, ended.Error);
+    }
+
+    private static JobResult Read(string folder) => JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
+}
