@@ -13,8 +13,8 @@ namespace FedActors.Cli;
 
 /// <summary>
 /// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then
-/// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node again.
-/// Any other failure of a node ends the rehearsal.
+/// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node
+/// again. Any other failure of a node ends the rehearsal.
 /// </summary>
 internal sealed class Rehearsal : IAsyncDisposable
 {
@@ -157,7 +157,8 @@ internal sealed class Rehearsal : IAsyncDisposable
 
         lock (_starting)
             _restartsNodes = IsExact;
-        Say($"All hospitals have approved the study. Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
+        Say("All hospitals have approved the study. "
+            + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
         var submitted = _terminal.Clock.GetTimestamp();
         var results = await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancel), cancel);
         if (_study.IsFromFile)
@@ -199,7 +200,8 @@ internal sealed class Rehearsal : IAsyncDisposable
         {
             await WatchAsync(hub, name, cancel);
             var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Plan.Name) : _folder;
-            results.Add(await OperatorCommands.ExportAsync(hub, name, folder, job.Opened.Source.Story, _terminal, cancel));
+            results.Add(
+                await OperatorCommands.ExportAsync(hub, name, folder, job.Opened.Source.Story, _terminal, cancel));
         }
         return results;
     }

@@ -71,7 +71,8 @@ internal static class StatsCommand
         var text = JobSubmission.ReadText(file);
         if (plan.HasOwnSettings)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
-                "Hospitals describe only the inputs that a job lists, and this job has a formula.", $"{file}: job.analysis",
+                "Hospitals describe only the inputs that a job lists, and this job has a formula.",
+                $"{file}: job.analysis",
                 "Write a job with analysis = describe and inputs = [...], and run it with 'fedactors job run'."));
         // A job that describes patients stays as it is, because its study may have planned it.
         if (plan.Analysis != DescribePatients.Name)
@@ -130,7 +131,8 @@ internal static class StatsCommand
         if (!statistics.Columns.IsEmpty)
             console.Write(table);
         if (patients.Result.Tests is not null)
-            console.WriteLine("The report and table-1.csv have the full Table 1, with tests and standardised differences.");
+            console.WriteLine(
+                "The report and table-1.csv have the full Table 1, with tests and standardised differences.");
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{ResultText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");

@@ -65,7 +65,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         {
             Excluded = own.Excluded,
             WantsAdvice = true,
-            OnTested = (plan, weights, rows) => KeepTest(plan, weights, rows, isHeldOut: job.IsSum || own.Test.Count > 0),
+            OnTested = (plan, weights, rows) =>
+                KeepTest(plan, weights, rows, isHeldOut: job.IsSum || own.Test.Count > 0),
         };
     }
 

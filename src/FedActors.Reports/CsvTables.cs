@@ -15,7 +15,8 @@ public static class CsvTables
         foreach (var table in result.Tables)
             yield return table;
         if (result.Tests is { } tests)
-            yield return new ResultTable("tests", ["name", "statistic", "df", "residualDf", "p"], [.. tests.Select(ToRow)]);
+            yield return new ResultTable(
+                "tests", ["name", "statistic", "df", "residualDf", "p"], [.. tests.Select(ToRow)]);
         foreach (var curves in result.Curves.GroupBy(curve => curve.Name))
             yield return TabulateCurves([.. curves]);
         // A manuscript needs these two as they are printed. The other printed tables only round those above.
@@ -38,12 +39,14 @@ public static class CsvTables
         return string.Concat(lines.Select(cells => string.Join(',', cells) + "\n"));
     }
 
-    private static ResultRow ToRow(ResultTest test) => new([test.Name], Fill(test.Statistic, test.Df, test.ResidualDf, test.P));
+    private static ResultRow ToRow(ResultTest test) =>
+        new([test.Name], Fill(test.Statistic, test.Df, test.ResidualDf, test.P));
 
     private static ResultTable TabulateCurves(ResultCurve[] curves)
     {
         var (name, columns, _) = curves[0];
-        var rows = curves.SelectMany(curve => curve.Points.Select(point => new ResultRow(curve.Group is null ? [] : [curve.Group], point)));
+        var rows = curves.SelectMany(
+            curve => curve.Points.Select(point => new ResultRow(curve.Group is null ? [] : [curve.Group], point)));
         return new ResultTable(name, curves[0].Group is null ? columns : ["group", .. columns], [.. rows]);
     }
 

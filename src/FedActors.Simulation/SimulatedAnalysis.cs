@@ -10,7 +10,9 @@ using FedActors.Data.Programs;
 
 namespace FedActors.Simulation;
 
-/// <summary>A regression, a comparison of survival or a validation, after it ran on hospitals in this process.</summary>
+/// <summary>
+/// A regression, a comparison of survival or a validation, after it ran on hospitals in this process.
+/// </summary>
 /// <param name="Notes">What the simulation found in the tables, one sentence each.</param>
 public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, ImmutableArray<string> Notes)
 {
@@ -31,7 +33,9 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         try
         {
             var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital, IHospitalData (one) =>
-                new JobPatients(one.Train, one.Test, CreateTrainer(opened, one, work.FullName, Note)) { Excluded = one.Excluded });
+                new JobPatients(
+                    one.Train, one.Test, CreateTrainer(opened, one, work.FullName, Note))
+                { Excluded = one.Excluded });
             var finished = await InProcessFederation.AnalyseAsync(
                 plan, AnalysisCatalog.Create, hospitals, start: opened.Start, cancel: cancel);
             return new SimulatedAnalysis(finished.Result, opened.Source.Story, [.. notes]);

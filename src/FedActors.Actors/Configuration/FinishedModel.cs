@@ -73,7 +73,9 @@ public sealed class FinishedModel
             var trained = ModelSettings.Read(JsonNode.Parse((string)_section["model"]!)!);
             trained = Preparation.Of(trained).In(trained with { Program = given.Program, Settings = programSettings });
             _ = trained.Layout;
-            var weights = Digest.TryParse((string)_section["weights"]!, out var hash) ? hash : throw new FormatException();
+            var weights = Digest.TryParse((string)_section["weights"]!, out var hash)
+                ? hash
+                : throw new FormatException();
             return plan with { Model = trained, Start = weights };
         }
         // Another party may have written the section.

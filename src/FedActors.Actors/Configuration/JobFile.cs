@@ -403,7 +403,8 @@ public sealed class JobFile
         if (kind == ModelKind.Mlp && !reader.Has("hidden"))
             plan = plan with { Hidden = [16] };
         if (reader.Keys.Contains(FinishedModel.Key) && reader.Has(FinishedModel.Key))
-            reader.Report(FaultNumber.NotAllowedTogether, "Only a validation reads a finished model.", FinishedModel.Key,
+            reader.Report(
+                FaultNumber.NotAllowedTogether, "Only a validation reads a finished model.", FinishedModel.Key,
                 "Set analysis = validate. To train a model further, write start-from.");
         if (kind == ModelKind.External)
             plan = plan with { Settings = ProgramSettingsSection.Read(reader.Section("settings")) };

@@ -5,7 +5,8 @@ namespace FedActors.Analyses.Describe;
 /// <summary>What the second sum of a description says about one column of numbers, and what the third asks of it.
 /// </summary>
 /// <param name="ByGroup">The records of each group of the target in each bin, without the missing ones.</param>
-internal sealed record ColumnHistogram(ColumnDescription Column, GroupsQuestion Question, ImmutableArray<long> All, ImmutableArray<long>[] ByGroup)
+internal sealed record ColumnHistogram(
+    ColumnDescription Column, GroupsQuestion Question, ImmutableArray<long> All, ImmutableArray<long>[] ByGroup)
 {
     /// <summary>The histograms of all columns of numbers that are not only 0 and 1.</summary>
     public static IEnumerable<ColumnHistogram> List(
@@ -18,7 +19,8 @@ internal sealed record ColumnHistogram(ColumnDescription Column, GroupsQuestion 
             {
                 var counts = groups.Read(sums.AsSpan()[at..]);
                 ImmutableArray<long>[] byGroup = [.. groups.ByTarget(counts).Select(group => group.Counts[..^1])];
-                yield return new ColumnHistogram(column, groups, byGroup.Length == 0 ? counts[..^1] : Histogram.SumOf(byGroup), byGroup);
+                yield return new ColumnHistogram(
+                    column, groups, byGroup.Length == 0 ? counts[..^1] : Histogram.SumOf(byGroup), byGroup);
             }
             at += question.Length;
         }
@@ -30,7 +32,8 @@ internal sealed record ColumnHistogram(ColumnDescription Column, GroupsQuestion 
     {
         var fewest = 2 * minimum;
         var axis = Question.Axes[^1];
-        var groups = ByGroup.Select((counts, g) => Column.KnownByTarget[g] >= fewest ? Ask(Question.Axes[0], g, counts) : null);
+        var groups = ByGroup.Select(
+            (counts, g) => Column.KnownByTarget[g] >= fewest ? Ask(Question.Axes[0], g, counts) : null);
         return [.. groups, Column.Known >= fewest ? Ask(null, 0, All) : null];
 
         QuartileQuestion Ask(Axis? target, int group, ImmutableArray<long> counts) =>
@@ -42,6 +45,8 @@ internal sealed record ColumnHistogram(ColumnDescription Column, GroupsQuestion 
         var name = question.Axes[^1].Input.Column;
         // A survival curve also has two axes, but it does not divide a column by the target.
         var isCurve = question.Axes.Length > 1 && statistics.Groups.IsEmpty;
-        return isCurve ? null : statistics.Columns.FirstOrDefault(column => column.Column == name && !column.Quantiles.IsEmpty);
+        return isCurve
+            ? null
+            : statistics.Columns.FirstOrDefault(column => column.Column == name && !column.Quantiles.IsEmpty);
     }
 }

@@ -43,7 +43,8 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         var columns = limits.Columns.Where(column => dictionary.Find(column)!.Type != ColumnType.File);
         var preparation = new Preparation([.. columns.Select(column => new InputPlan(column))], new TargetPlan());
         var model = preparation.In(new ModelPlan(ModelKind.None, []));
-        return DeclaredInputs.Bind(other with { Analysis = Name, Name = NameFor(other), Settings = "", Model = model }, file);
+        return DeclaredInputs.Bind(
+            other with { Analysis = Name, Name = NameFor(other), Settings = "", Model = model }, file);
     }
 
     public Step? NextStep(State state)
@@ -59,7 +60,9 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
     {
         if (!HasNoise && state.Sums == 0)
             return state.With(new Moments(sum.Totals));
-        return state.Find<Counts>() is null ? state.With(new Counts(sum.Totals)) : state.With(new Quartiles(sum.Totals));
+        return state.Find<Counts>() is null
+            ? state.With(new Counts(sum.Totals))
+            : state.With(new Quartiles(sum.Totals));
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -99,7 +102,8 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
     // Null if no column of numbers has enough patients.
     private SumStep? PlanQuartiles(State state)
     {
-        var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(job.MinimumCount)).OfType<Question>().ToList();
+        var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(job.MinimumCount))
+            .OfType<Question>().ToList();
         var described = new PatientsQuestion(Preparation.Of(allowedIn(state).Model), AlsoTests: true);
         return lines.Count == 0 ? null : new SumStep("quartiles", job, new Questionnaire([described, .. lines]));
     }

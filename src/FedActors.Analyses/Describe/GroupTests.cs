@@ -95,7 +95,8 @@ internal static class GroupTests
             if (!one.Zip(other).Any(pair => pair.First > 0 && pair.Second > 0))
                 return double.NaN;
             double[] differences = [.. one.Zip(other, (a, b) => a - b)];
-            var test = Significance.TestAllZero("", differences, (i, j) => (Covary(one, i, j) + Covary(other, i, j)) / 2);
+            var test = Significance.TestAllZero(
+                "", differences, (i, j) => (Covary(one, i, j) + Covary(other, i, j)) / 2);
             return test.Df == 0 ? 0 : Math.Sqrt(test.Statistic);
         });
 

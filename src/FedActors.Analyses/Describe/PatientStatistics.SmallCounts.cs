@@ -63,7 +63,8 @@ public sealed partial record PatientStatistics
                 // Only the shares of words need these counts.
                 KnownByTarget = column.Words.IsEmpty
                     ? []
-                    : [.. column.KnownByTarget.Select((known, g) => groups.Contains(g) || hidesMissingOfGroups ? -1 : known)],
+                    : [.. column.KnownByTarget.Select((known, g) => groups.Contains(g)
+                        || hidesMissingOfGroups ? -1 : known)],
                 Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
                 Mean = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Mean,
                 Deviation = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Deviation,

@@ -14,7 +14,8 @@ namespace FedActors.Analyses.Describe;
 /// <param name="Deviation">With n - 1.</param>
 /// <param name="Quartiles">The lower quartile, the median and the upper quartile; NaN if one is not known.</param>
 /// <param name="QuartileError">No quartile is further from that of the pooled rows. 0: all three are exact.</param>
-internal sealed record NumberSummary(double Known, double Mean, double Deviation, double[] Quartiles, double QuartileError);
+internal sealed record NumberSummary(
+    double Known, double Mean, double Deviation, double[] Quartiles, double QuartileError);
 
 /// <summary>Asks for the moments of one group, and for fine counts around its quartiles.</summary>
 /// <param name="Target">Divides the records into groups; null to count all of them.</param>
@@ -89,7 +90,8 @@ internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, do
             exponent++;
         var power = PortableMath.Raise(10, Math.Abs(exponent));
         var first = Math.Floor(exponent < 0 ? from * power : from / power);
-        var numbers = Enumerable.Range(0, MostParts + 2).Select(k => exponent < 0 ? (first + k) / power : (first + k) * power)
+        var numbers = Enumerable.Range(0, MostParts + 2)
+            .Select(k => exponent < 0 ? (first + k) / power : (first + k) * power)
             .Where(number => number >= from && number < to);
         return numbers.SelectMany(number => (double[])[number, Math.BitIncrement(number)]).Append(from).Append(to);
     }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
@@ -14,7 +13,8 @@ internal sealed record RefinedColumn(ColumnHistogram Histogram, NumberSummary?[]
 /// <param name="all">With its small counts.</param>
 /// <param name="shown">Without them.</param>
 /// <param name="refined">Empty with noise.</param>
-internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined, int minimum)
+internal sealed class TableOne(
+    PatientStatistics all, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined, int minimum)
 {
     // Below this, the chi-square test is only approximate.
     private const double LeastExpected = 5;
@@ -30,7 +30,8 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
     // The tests need independent patients.
     private bool HasTests => IsExact && shown.Records == shown.Patients && Present.Length > 1;
 
-    private int[] Present => [.. shown.Groups.Index().Where(group => group.Item.Patients != 0).Select(group => group.Index)];
+    private int[] Present =>
+        [.. shown.Groups.Index().Where(group => group.Item.Patients != 0).Select(group => group.Index)];
 
     /// <summary>The statistics with the better quartiles of the third sum.</summary>
     public static PatientStatistics Refine(PatientStatistics shown, IReadOnlyList<RefinedColumn> refined)
@@ -43,8 +44,10 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
                 return column;
             return column with
             {
-                Quantiles = [.. column.Quantiles.Select((value, k) => k is 0 or 4 ? value : Keep(value, better.All?.Quartiles[k - 1]))],
-                MediansByTarget = [.. column.MediansByTarget.Zip(better.ByGroup, (value, group) => Keep(value, group?.Quartiles[1]))],
+                Quantiles = [.. column.Quantiles.Select(
+                    (value, k) => k is 0 or 4 ? value : Keep(value, better.All?.Quartiles[k - 1]))],
+                MediansByTarget = [.. column.MediansByTarget.Zip(
+                    better.ByGroup, (value, group) => Keep(value, group?.Quartiles[1]))],
             };
         }
 
@@ -58,7 +61,8 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
         foreach (var column in shown.Columns)
             AddColumn(column, all.Columns.FirstOrDefault(one => one.Column == column.Column));
         var groups = shown.Groups.Select(group => $"{shown.Target}={group.Name}");
-        result = result.Add(new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. _rows]));
+        result = result.Add(
+            new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. _rows]));
         if (IsExact)
             result = result.Explain("Each hospital sent counts and sums over its patients, and only their totals were "
                 + "used. Counts, means and standard deviations are exact. Shares are of the patients with a value. "
@@ -72,11 +76,11 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
                 + $"'{string.Join("', '", _sparse)}': a cell expects fewer than {LeastExpected} patients.");
         return _tests.Aggregate(result, (soFar, test) => soFar.Add(test))
             .Add(new ResultTable("differences", ["column", "smd"], [.. _differences]))
-            .Explain("Means were compared by Welch's test, and ranks by the Kruskal-Wallis test, in which values within "
-                + "a narrow range (a tenth of a standard deviation near the mean) count as tied. Shares were compared by "
-                + "the chi-square test; two by two with Yates's correction, and also by Fisher's exact test. "
-                + "Standardised differences (SMD) are absolute, and averaged over the pairs of groups. A column with a "
-                + "hidden figure has no test. No p-value is adjusted for multiple tests.");
+            .Explain("Means were compared by Welch's test, and ranks by the Kruskal-Wallis test, in which values "
+                + "within a narrow range (a tenth of a standard deviation near the mean) count as tied. Shares were "
+                + "compared by the chi-square test; two by two with Yates's correction, and also by Fisher's exact "
+                + "test. Standardised differences (SMD) are absolute, and averaged over the pairs of groups. A column "
+                + "with a hidden figure has no test. No p-value is adjusted for multiple tests.");
     }
 
     private static double Show(long count) => count < 0 ? double.NaN : count;
@@ -86,12 +90,15 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
     private string DescribeQuartiles()
     {
         var errors = _rows.Where(row => row.Labels[2] == "quartile error").ToList();
-        var inexact = errors.Where(row => !row.Values.All(error => error is 0 or double.NaN)).Select(row => row.Labels[0]).ToList();
-        var rough = $"For fewer than {2 * minimum} patients, they are read from ranges of about a tenth of a standard deviation.";
+        var inexact = errors.Where(row => !row.Values.All(error => error is 0 or double.NaN))
+            .Select(row => row.Labels[0]).ToList();
+        var rough = $"For fewer than {2 * minimum} patients, "
+            + "they are read from ranges of about a tenth of a standard deviation.";
         if (inexact.Count == 0)
             return $"Quartiles are exact (R's type 7). {rough}";
-        return $"Quartiles (R's type 7) come from counts in narrow ranges. They are exact except for '{string.Join("', '", inexact)}'. "
-            + $"For those, the row 'quartile error' of patients.csv bounds the error. {rough}";
+        return $"Quartiles (R's type 7) come from counts in narrow ranges. They are exact except for "
+            + $"'{string.Join("', '", inexact)}'. For those, "
+            + $"the row 'quartile error' of patients.csv bounds the error. {rough}";
     }
 
     // "counted" is null for a column that no sum has read.
@@ -103,8 +110,11 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
             AddWords(column);
         else
             AddNumbers(column, refined.FirstOrDefault(one => one.Histogram.Column.Column == column.Column));
-        var hasGroups = IsExact && column.Missing >= 0 && counted is not null && shown.Groups.All(group => group.Patients >= 0);
-        double[] missing = hasGroups ? [.. all.Groups.Zip(counted!.KnownByTarget, (group, known) => (double)group.Patients - known)] : [];
+        var hasGroups = IsExact && column.Missing >= 0 && counted is not null
+            && shown.Groups.All(group => group.Patients >= 0);
+        double[] missing = hasGroups
+            ? [.. all.Groups.Zip(counted!.KnownByTarget, (group, known) => (double)group.Patients - known)]
+            : [];
         AddRow(column.Column, "", "missing", Show(column.Missing), _small.HideParts(missing));
     }
 
@@ -113,7 +123,8 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
         AddRow(column.Column, "yes", "share", column.Mean, column.MediansByTarget);
         if (!IsExact || counted is null)
             return;
-        double[] yes = [.. column.MediansByTarget.Zip(counted.KnownByTarget, (share, known) => known == 0 ? 0 : Math.Round(share * known))];
+        double[] yes = [.. column.MediansByTarget.Zip(
+            counted.KnownByTarget, (share, known) => known == 0 ? 0 : Math.Round(share * known))];
         // A count and its share reveal how many patients have a value.
         if (all.Groups.Zip(counted.KnownByTarget).Any(one => _small.IsSmall(one.First.Patients - one.Second)))
             Array.Fill(yes, double.NaN);
@@ -126,7 +137,8 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
         foreach (var (word, patients, byGroup) in column.Words)
         {
             AddRow(column.Column, word, "patients", Show(patients), byGroup.Select(Show));
-            AddRow(column.Column, word, "share", Divide(patients, column.Known), byGroup.Zip(column.KnownByTarget, Divide));
+            AddRow(column.Column, word, "share", Divide(patients, column.Known),
+                byGroup.Zip(column.KnownByTarget, Divide));
         }
         CompareCounts(column.Column, group => [.. column.Words.Select(word => Show(word.ByTarget[group]))]);
     }
@@ -152,7 +164,8 @@ internal sealed class TableOne(PatientStatistics all, PatientStatistics shown, I
         if (compared.Length < 2 || compared.Any(g => groups[g] is null))
             return;
         var summaries = Array.ConvertAll(compared, g => groups[g]!);
-        var bins = Array.ConvertAll(compared, g => better!.Histogram.ByGroup[g].Select(count => (double)count).ToArray());
+        var bins = Array.ConvertAll(
+            compared, g => better!.Histogram.ByGroup[g].Select(count => (double)count).ToArray());
         _tests.Add(GroupTests.TestMeans($"{name}: Welch", summaries));
         _tests.Add(GroupTests.TestRanks($"{name}: Kruskal-Wallis", bins));
         _differences.Add(new ResultRow([name], [GroupTests.CompareMeans(summaries)]));

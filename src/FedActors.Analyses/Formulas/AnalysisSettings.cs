@@ -82,7 +82,8 @@ internal sealed class AnalysisSettings
     {
         null => null,
         JsonObject section => new AnalysisSettings(section, $"{_prefix}{key}.", _dictionary, keys),
-        _ => throw Refuse(FaultNumber.WrongType, key, $"'{key}' is not a section.", $"Write {key} {{ {keys[0]} = ... }}."),
+        _ => throw Refuse(
+            FaultNumber.WrongType, key, $"'{key}' is not a section.", $"Write {key} {{ {keys[0]} = ... }}."),
     };
 
     public Formula ReadFormula(string key) => Formula.Parse(ReadText(key), _prefix + key, _dictionary);
@@ -93,7 +94,8 @@ internal sealed class AnalysisSettings
         var text = ReadText(key);
         if (_dictionary.Entries.Any(entry => entry.Name == text))
             text = Syntax.QuoteName(text);
-        var source = new Source(text, _prefix + key, "Write a column, or an expression such as plogis(0.04 * age - 5).");
+        var source = new Source(
+            text, _prefix + key, "Write a column, or an expression such as plogis(0.04 * age - 5).");
         var expression = new Binder(source, _dictionary).Bind(Parser.Read(source));
         return expression.Columns.IsEmpty ? throw source.Refuse(0, $"'{text}' reads no column.") : expression;
     }

@@ -4,7 +4,6 @@
 //  Missing:  as in R. "false & missing" is false, "true | missing" is true, and a missing value is in no list.
 
 using System.Globalization;
-using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 

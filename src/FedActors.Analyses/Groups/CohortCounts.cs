@@ -87,7 +87,8 @@ internal sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Read(params Variable[] variables)
     {
         var wanted = new Grouping("", variables);
-        return ListGroups().First(one => one.Grouping.Name == wanted.Name && one.Grouping.Cells == wanted.Cells).Patients;
+        return ListGroups().First(one => one.Grouping.Name == wanted.Name && one.Grouping.Cells == wanted.Cells)
+            .Patients;
     }
 
     /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>

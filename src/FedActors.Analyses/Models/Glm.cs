@@ -43,7 +43,8 @@ internal static class Glm
             for (var row = first; row < first + count; row++)
             {
                 rows.Row(row).CopyTo(inputs);
-                TensorPrimitives.FusedMultiplyAdd(inputs, Evaluate(family, parameters, rows, row).Residual, score, score);
+                TensorPrimitives.FusedMultiplyAdd(
+                    inputs, Evaluate(family, parameters, rows, row).Residual, score, score);
             }
             yield return score;
         }

@@ -26,12 +26,14 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
             return null;
         var hospitals = state.Find<FixedHospitals>()!.ToIds();
         var input = regression.CreateInput(state);
-        var question = new OwnEstimates(hospitals, 2 * input.Method.Columns, (patients, stop) => FitAsync(input, patients, stop));
+        var question = new OwnEstimates(
+            hospitals, 2 * input.Method.Columns, (patients, stop) => FitAsync(input, patients, stop));
         return new SumStep("by-hospital", regression.Job, question);
     }
 
     public State Fold(State state, OpenSum sum) =>
-        state.With(new HospitalEstimates(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
+        state.With(
+            new HospitalEstimates(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -43,10 +45,12 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         var lacking = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var (k, column) in design.Columns.Index().Where(column => column.Item.Term is not null))
         {
-            var studies = hospitals.Zip(places, (name, own) => new OwnEstimate(name, own[2 * k], own[2 * k + 1])).ToList();
+            var studies = hospitals.Zip(places, (name, own) => new OwnEstimate(name, own[2 * k], own[2 * k + 1]))
+                .ToList();
             lacking.UnionWith(studies.Where(study => !study.Exists).Select(study => study.Hospital));
             var meta = new RandomEffects([.. studies.Where(study => study.Exists)]);
-            single.AddRange(studies.Select(study => new ResultRow([column.Name, study.Hospital], meta.Describe(study))));
+            single.AddRange(
+                studies.Select(study => new ResultRow([column.Name, study.Hospital], meta.Describe(study))));
             pooled.Add(new ResultRow([column.Name], meta.Summarise()));
         }
         if (lacking.Count > 0)
@@ -75,7 +79,8 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
             return numbers;
         for (var k = method.HasIntercept ? 1 : 0; k < method.Columns; k++)
         {
-            if (estimates.Publish(k, "") is { Estimate: { } value, StandardError: { } error } && estimates.KeepsItsMeaning(k))
+            if (estimates.Publish(k, "") is { Estimate: { } value, StandardError: { } error }
+                && estimates.KeepsItsMeaning(k))
             {
                 numbers[2 * k] = value;
                 numbers[2 * k + 1] = error;

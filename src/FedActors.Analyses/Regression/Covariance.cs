@@ -23,7 +23,8 @@ internal sealed class Covariance(Objective objective, FitSums sums, int[] aliase
             return RelateByModel(term);
         var influence = Hessian.Solve(term.ToVector(objective.Layout.Length));
         var spread = OuterProducts.Multiply(sums.ScoreProducts, influence);
-        return Hessian.Solve([.. spread.Select((value, i) => value + dispersion * objective.ReadPenalty(i) * influence[i])]);
+        return Hessian.Solve(
+            [.. spread.Select((value, i) => value + dispersion * objective.ReadPenalty(i) * influence[i])]);
     }
 
     /// <summary>As <see cref="Relate"/>, if the model is right.</summary>

@@ -75,7 +75,8 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
         if (method.IsCox)
         {
             var hessians = extras[(1 + method.Columns)..];
-            var trend = new TimeTrend(extras[0], extras[1..^(2 * Triangle)], hessians[..Triangle], hessians[Triangle..]);
+            var trend = new TimeTrend(
+                extras[0], extras[1..^(2 * Triangle)], hessians[..Triangle], hessians[Triangle..]);
             return finished with { Final = new FinalSums(sums, null, trend) };
         }
         var glm = new GlmTotals(extras[0], extras[1], extras[2], extras[3], extras[4], extras[5]);
@@ -97,7 +98,8 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
     private double[] SumTimeTrend(PatientTable prepared)
     {
         var outcomes = prepared.Outcomes;
-        var atZero = Enumerable.Range(0, prepared.Rows).Count(row => outcomes.Times[row] == 0 && outcomes.Labels[row] == 1);
+        var atZero = Enumerable.Range(0, prepared.Rows)
+            .Count(row => outcomes.Times[row] == 0 && outcomes.Labels[row] == 1);
         var first = method.CoxModel.WeighByTime(Point, prepared, Transform);
         var second = method.CoxModel.WeighByTime(Point, prepared, time => Transform(time) * Transform(time));
         return [atZero, .. first.Gradient, .. first.Hessian, .. second.Hessian];

@@ -49,10 +49,13 @@ internal sealed class Estimates
         if (Search.Status != FitStatus.Separated)
             return false;
         // The intercept of the centred columns moves with every other coefficient.
-        return IsIntercept(column) ? Math.Abs(_terms[0].Apply(Search.Step)) > LongStep : Search.Separated.Contains(column);
+        return IsIntercept(column)
+            ? Math.Abs(_terms[0].Apply(Search.Step)) > LongStep
+            : Search.Separated.Contains(column);
     }
 
-    public bool Exists(int column) => _covariance is not null && !Search.Aliased.Contains(column) && !IsInfinite(column);
+    public bool Exists(int column) =>
+        _covariance is not null && !Search.Aliased.Contains(column) && !IsInfinite(column);
 
     /// <summary>Whether the coefficient means the same as without aliasing. If a hospital lacks the reference of a
     /// category, for example, the other levels are compared with the last one.</summary>
@@ -84,7 +87,8 @@ internal sealed class Estimates
         int[] kept = [.. columns.Except(Search.Aliased)];
         if (!Array.TrueForAll(kept, Exists))
             return new ResultTest(name, double.NaN, kept.Length, double.NaN);
-        var test = Significance.TestAllZero(name, Array.ConvertAll(kept, Read), (i, j) => ReadCovariance(kept[i], kept[j]));
+        var test = Significance.TestAllZero(
+            name, Array.ConvertAll(kept, Read), (i, j) => ReadCovariance(kept[i], kept[j]));
         // With few clusters, a robust covariance can be singular.
         if (test.Df < kept.Length)
             return new ResultTest(name, double.NaN, kept.Length, double.NaN);

@@ -5,7 +5,6 @@
 //  Source:   Firth, Biometrika 1993;80:27; Heinze, Schemper, Stat. Med. 2002;21:2409.
 
 using System.Numerics.Tensors;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;

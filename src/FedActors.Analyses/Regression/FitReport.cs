@@ -1,10 +1,8 @@
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
-using MathNet.Numerics;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Analyses.Regression;

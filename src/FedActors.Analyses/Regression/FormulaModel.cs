@@ -67,7 +67,8 @@ internal sealed class FormulaModel
         foreach (var values in Formula.Offsets.Select(offset => offset.Evaluate(records)))
             offsets = offsets is null ? values : [.. offsets.Zip(values, (sum, value) => sum + value)];
         var patients = records.HasSeveralRows ? records.Patients : null;
-        return new PatientTable([.. design.Columns.Select(one => one.Name)], design.Evaluate(records), outcomes, patients)
+        return new PatientTable(
+            [.. design.Columns.Select(one => one.Name)], design.Evaluate(records), outcomes, patients)
         {
             Weights = weights,
             Offsets = offsets,

@@ -76,7 +76,8 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
                 "No patient has the outcome, or all patients have it.", "job", "Check the outcome and job.where."));
         double[] centres = [.. means[..^1].Select((mean, k) => IsCentred(k) ? mean : 0)];
         double[] scales = [.. centres.Select((centre, k) => ChooseScale(centre, squares[k]))];
-        var moments = new ColumnMoments(centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
+        var moments = new ColumnMoments(
+            centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
         {
             HasFractionalWeights = totals[FractionsAt] > 0,
             HasOffsets = totals[OffsetsAt] > 0,

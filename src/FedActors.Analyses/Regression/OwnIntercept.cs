@@ -29,11 +29,13 @@ internal static class OwnIntercept
         double[] scores = [.. outcomes.Select((_, row) => rows.Score(row, point))];
         var intercept = Solve(family, rows, scores, family.Link(outcomes.Average()) - scores.Average());
         double[] curvatures =
-            [.. scores.Select((score, row) => rows.GetWeight(row) * family.Evaluate(outcomes[row], score + intercept).Curvature)];
+            [.. scores.Select(
+                (score, row) => rows.GetWeight(row) * family.Evaluate(outcomes[row], score + intercept).Curvature)];
         if (curvatures.Sum() is > 0 and < double.PositiveInfinity)
             centres = Average(rows, curvatures);
         var shift = intercept + EightLanes.Dot(centres, point);
-        return rows.Rescale(centres, ones, rows.Weights, [.. scores.Select((_, row) => (rows.Offsets?[row] ?? 0) + shift)]);
+        return rows.Rescale(
+            centres, ones, rows.Weights, [.. scores.Select((_, row) => (rows.Offsets?[row] ?? 0) + shift)]);
     }
 
     // Newton's method. The slope rises with the intercept, so each value also narrows a bracket.

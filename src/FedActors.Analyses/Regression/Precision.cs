@@ -1,5 +1,3 @@
-using FedActors.Core.Numerics;
-
 namespace FedActors.Analyses.Regression;
 
 /// <summary>The finding that says how sure the terms of a regression are.</summary>

@@ -39,7 +39,9 @@ internal sealed class PropensityWeights : IAnalysis
     /// <summary>The part that must come before this one.</summary>
     public FitModel Fitting { get; }
 
-    public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the inputs among treated and untreated"] };
+    public Disclosure Limits { get; } = new(
+        MostRounds: 1)
+    { Sums = ["sums of the inputs among treated and untreated"] };
 
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
     public State Start(State before)
@@ -69,10 +71,12 @@ internal sealed class PropensityWeights : IAnalysis
         ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
         var rows = design.Columns.Index().Where(column => column.Item.Term is not null)
             .Select(column => new ResultRow([column.Item.Name], Compare(arms[0], arms[1], column.Index))).ToList();
-        var sizes = arms.Select((arm, k) => new ResultRow([k == 0 ? "untreated" : "treated"], [arm.Rows, arm.EffectiveSize]));
+        var sizes = arms.Select(
+            (arm, k) => new ResultRow([k == 0 ? "untreated" : "treated"], [arm.Rows, arm.EffectiveSize]));
         result = result
             .Add(new ResultTable("balance",
-                ["term", "untreated", "treated", "smdBefore", "untreatedWeighted", "treatedWeighted", "smdAfter"], [.. rows]))
+                ["term", "untreated", "treated", "smdBefore", "untreatedWeighted", "treatedWeighted", "smdAfter"],
+                [.. rows]))
             .Add(new ResultTable("weights", ["group", "rows", "effectiveSize"], [.. sizes]))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "

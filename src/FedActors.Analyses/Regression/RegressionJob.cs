@@ -61,7 +61,8 @@ internal sealed class RegressionJob
             yield return _propensity;
         }
         yield return Fitting;
-        yield return new Publication(DescribeLimits(), (state, result) => new RegressionReport(this, state).AddTo(result));
+        yield return new Publication(
+            DescribeLimits(), (state, result) => new RegressionReport(this, state).AddTo(result));
         if (Settings.IsByHospital)
             yield return new ByHospital(this);
     }
@@ -94,7 +95,8 @@ internal sealed class RegressionJob
         {
             var coefficients = model.CreateDesign(counts).Columns.Length;
             if (coefficients == 0)
-                throw model.Formula.Refuse("The formula has no coefficient for these patients.", "Add a term that varies.");
+                throw model.Formula.Refuse(
+                    "The formula has no coefficient for these patients.", "Add a term that varies.");
             if (counts.Used < (double)coefficients * Settings.PatientsPerCoefficient)
                 throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
                     $"The formula has {coefficients} coefficients, but the job has fewer than "
@@ -105,7 +107,8 @@ internal sealed class RegressionJob
 
     private Disclosure DescribeLimits()
     {
-        ImmutableArray<string> work = [$"fits a regression ({Settings.FamilyName})", $"Formula: {Settings.Model.Formula.Text}"];
+        ImmutableArray<string> work = [$"fits a regression ({Settings.FamilyName})",
+            $"Formula: {Settings.Model.Formula.Text}"];
         if (Settings.Weights is { } weights)
             work = work.Add($"Weights: {weights.Name}");
         if (Settings.Propensity is { } treatment)

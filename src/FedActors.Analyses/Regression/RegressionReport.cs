@@ -48,8 +48,8 @@ internal sealed class RegressionReport
             Methods = [.. result.Methods, .. DescribeModel(), .. DescribeErrors()],
         };
         if (_fit.Final is not { } final)
-            return result.Warn(FaultNumber.NotConverged, $"The fit has not converged in {_estimates.Search.Sums} steps, "
-                + "so it has no estimates. Look for separation, and for extreme values of the terms.");
+            return result.Warn(FaultNumber.NotConverged, $"The fit has not converged in {_estimates.Search.Sums} "
+                + "steps, so it has no estimates. Look for separation, and for extreme values of the terms.");
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
         var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
         if (_job.Settings.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
@@ -114,12 +114,14 @@ internal sealed class RegressionReport
             { IsFirth: true } => "Firth's penalised likelihood",
             _ => "maximum likelihood",
         };
-        yield return $"We fitted {name}, {Model.Formula.Text}, by {criterion}. The same model gives the same estimates on the pooled rows.";
+        yield return $"We fitted {name}, {Model.Formula.Text}, by {criterion}. "
+            + "The same model gives the same estimates on the pooled rows.";
         if (Model.Outcome is { Column.Values: [_, var yes] })
             yield return $"The event is {Model.Outcome.Name} = {yes}.";
         if (_method.IsCox)
-            yield return $"The model is stratified by {string.Join(" and ", Model.Formula.Strata.Select(one => one.Name).Prepend("hospital"))}"
-                + $", and uses {(_method.IsBreslow ? "Breslow" : "Efron")}'s method for tied times.";
+            yield return $"The model is stratified by "
+                + $"{string.Join(" and ", Model.Formula.Strata.Select(one => one.Name).Prepend("hospital"))}, "
+                + $"and uses {(_method.IsBreslow ? "Breslow" : "Efron")}'s method for tied times.";
         if (Model.Survival?.Start is { } start)
             yield return $"A row is at risk only after '{start.Name}'.";
         if (_method.HasOwnIntercepts)
@@ -140,15 +142,18 @@ internal sealed class RegressionReport
         yield return Errors switch
         {
             StandardErrors.Hc0 => "Standard errors are robust (sandwich, HC0), without a small-sample factor.",
-            StandardErrors.Cluster => "Standard errors are robust and clustered by patient, without a small-sample factor.",
+            StandardErrors.Cluster =>
+                "Standard errors are robust and clustered by patient, without a small-sample factor.",
             _ when _method.IsFirth => "Standard errors come from the ordinary information at Firth's estimate.",
             _ => "Standard errors are model-based.",
         };
         if (_fit.FirstTheta > 0)
             yield return "They treat the estimated theta as known.";
         yield return _method.IsGaussian
-            ? "The 95 % intervals and two-sided p-values use Student's t. Each term has a joint F test of its coefficients."
-            : "The 95 % intervals and two-sided p-values are Wald's. Each term has a joint Wald test of its coefficients.";
+            ? "The 95 % intervals and two-sided p-values use Student's t. "
+                + "Each term has a joint F test of its coefficients."
+            : "The 95 % intervals and two-sided p-values are Wald's. "
+                + "Each term has a joint Wald test of its coefficients.";
         if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
             yield return "A term that is part of an interaction describes patients whose other variables are at their "
                 + "reference, or 0.";
@@ -157,33 +162,38 @@ internal sealed class RegressionReport
     private IEnumerable<(FaultNumber Number, string Text)> ListWarnings(FinalSums final)
     {
         if (!_estimates.IsConverged)
-            yield return (FaultNumber.Separation, $"Separation: no finite estimate exists for {Name(_estimates.IsInfinite)}. "
-                + "The outcome of some patients is predicted perfectly. Join rare values, or leave the term out."
+            yield return (FaultNumber.Separation, $"Separation: no finite estimate exists for "
+                + $"{Name(_estimates.IsInfinite)}. The outcome of some patients is predicted perfectly. "
+                + "Join rare values, or leave the term out."
                 + (_method.Family is Family.Binomial ? " Or set firth = on." : ""));
         if (_estimates.Search.Aliased.Length > 0)
-            yield return (FaultNumber.Aliased, $"These terms are aliased: {Name(_estimates.Search.Aliased.Contains)}. Each "
-                + $"follows from earlier ones, or {(_method.HasIntercept ? "never varies" : "varies within no stratum")}. "
+            yield return (FaultNumber.Aliased, $"These terms are aliased: {Name(_estimates.Search.Aliased.Contains)}. "
+                + $"Each follows from earlier ones, or "
+                + $"{(_method.HasIntercept ? "never varies" : "varies within no stratum")}. "
                 + "The fit leaves such a term out.");
         foreach (var term in Model.Formula.Terms.Where(term => !_design.Columns.Any(column => column.Term == term)))
-            yield return (FaultNumber.Aliased, $"'{term.Name}' has no coefficient, because all patients have one value.");
+            yield return (FaultNumber.Aliased,
+                $"'{term.Name}' has no coefficient, because all patients have one value.");
         if (final.Sums.Counts.IsClustered && Errors != StandardErrors.Cluster)
             yield return (FaultNumber.AssumptionDoubtful, "Some patients have several rows, but the standard errors "
                 + "treat all rows as independent. They are probably too small. Set errors = cluster.");
         if (final.Sums.Counts.Overlapping > 0 && Model.Survival is { Start: null })
             yield return (FaultNumber.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
-        if (Errors != StandardErrors.Model && _job.Cohort.Read(_state).FindSmallGroup(Precision.EnoughPatients) is var (rare, _))
-            yield return (FaultNumber.FewClusters, $"A group of '{rare.Name}' has fewer than {Precision.EnoughPatients} "
-                + "patients. Robust errors can then be far too small.");
+        if (Errors != StandardErrors.Model
+            && _job.Cohort.Read(_state).FindSmallGroup(Precision.EnoughPatients) is var (rare, _))
+            yield return (FaultNumber.FewClusters, $"A group of '{rare.Name}' has fewer than "
+                + $"{Precision.EnoughPatients} patients. Robust errors can then be far too small.");
         if (_method.IsNegativeBinomial && _fit.FirstTheta == 0)
-            yield return (FaultNumber.AssumptionDoubtful, "The counts vary no more than Poisson's, so theta is infinite. "
-                + "The result is that of a Poisson regression.");
+            yield return (FaultNumber.AssumptionDoubtful, "The counts vary no more than Poisson's, so theta is "
+                + "infinite. The result is that of a Poisson regression.");
         if (!_method.IsNegativeBinomial && _method.Family is Family.Poisson && Errors == StandardErrors.Model)
         {
             var dispersion = final.Glm!.Pearson / _fit.Moments!.MeanWeight / _estimates.ResidualDf;
             if (dispersion > MostDispersion)
-                yield return (FaultNumber.AssumptionDoubtful, $"The counts vary {NumberText.Of(dispersion, 3)} times as "
-                    + "much as Poisson's, so the errors are too small. Set errors = hc0, or family = negative-binomial.");
+                yield return (FaultNumber.AssumptionDoubtful, $"The counts vary {NumberText.Of(dispersion, 3)} times "
+                    + "as much as Poisson's, so the errors are too small. Set errors = hc0, "
+                    + "or family = negative-binomial.");
         }
     }
 

@@ -10,7 +10,8 @@ namespace FedActors.Analyses.Regression;
 /// </summary>
 internal static class ScoreText
 {
-    public static Score Write(FormulaModel model, Design design, Estimates estimates, CohortCounts counts, Family family)
+    public static Score Write(
+        FormulaModel model, Design design, Estimates estimates, CohortCounts counts, Family family)
     {
         var summands = design.Columns.Index().Where(column => estimates.Exists(column.Index))
             .Select(column => column.Item.Factors.Select(factor => factor.Code)

@@ -49,11 +49,12 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         var bias = tables.Max(table => table.BoundRounding(Small.Minimum));
         if (bias > VisibleBias)
             result = result.Warn(FaultNumber.AssumptionDoubtful, "Many patients are censored between two times of the "
-                + $"grid. So the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. "
-                + "List more times.");
+                + $"grid. So the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage "
+                + "points. List more times.");
         var estimator = survival.Causes == 1
             ? "Survival was estimated by Kaplan-Meier, with Greenwood's standard errors"
-            : "The cumulative incidence of each cause was estimated by Aalen-Johansen, with delta-method standard errors";
+            : "The cumulative incidence of each cause was estimated by Aalen-Johansen, "
+                + "with delta-method standard errors";
         return result.Explain($"{estimator} and pointwise 95 % intervals on the logarithmic scale. Each time was "
             + $"rounded up to a grid of {survival.Times.Length} times. The curves pool the patients of all hospitals, "
             + $"and end where fewer than {Small.Minimum} are at risk.");

@@ -27,7 +27,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
         ? null
         : new SumStep("log-rank", survival.Job, TableQuestion.AskForReals(survival.Causes * CauseLength, Sum));
 
-    public State Fold(State state, OpenSum sum) => state.With(new LogRankTotals(WideNumbers.Read(sum.Totals.AsSpan())!));
+    public State Fold(State state, OpenSum sum) =>
+        state.With(new LogRankTotals(WideNumbers.Read(sum.Totals.AsSpan())!));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -58,7 +59,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             }
         }
         var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));
-        result = result.Add(new ResultTable("log-rank", ["group", "event", "patients", "observed", "expected"], [.. rows]))
+        result = result.Add(
+            new ResultTable("log-rank", ["group", "event", "patients", "observed", "expected"], [.. rows]))
             .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
                 + "and the whole follow-up.");
         return survival.Causes == 1
@@ -101,7 +103,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var share = atRisk[i] / all;
             sums[Groups + i] += events * share;
             for (var j = i; j < Groups; j++)
-                sums[2 * Groups + PackedUpper.Locate(Groups, i, j)] += spread * share * ((i == j ? 1 : 0) - atRisk[j] / all);
+                sums[2 * Groups + PackedUpper.Locate(
+                    Groups, i, j)] += spread * share * ((i == j ? 1 : 0) - atRisk[j] / all);
         }
     }
 

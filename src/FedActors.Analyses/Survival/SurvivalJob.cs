@@ -26,7 +26,8 @@ internal sealed class SurvivalJob
         Formula = keys.ReadFormula("formula");
         Outcome = SurvivalOutcome.Bind(Formula);
         if (Outcome.Start is not null)
-            throw Formula.Refuse("Curves on a grid cannot have entry times.", "Use analysis = regression, family = cox.");
+            throw Formula.Refuse(
+                "Curves on a grid cannot have entry times.", "Use analysis = regression, family = cox.");
         if (!Formula.Offsets.IsEmpty)
             throw Formula.Refuse("Curves have no offset.", "Remove it.");
         _grouping = new Grouping("formula", [.. Formula.Variables.Select(BindGroup)]);
@@ -78,7 +79,8 @@ internal sealed class SurvivalJob
     {
         var groups = new int[records.Rows.Length];
         foreach (var value in _grouping.Variables.Select(variable => variable.Value))
-            groups = [.. groups.Zip(value.Evaluate(records), (group, level) => group * value.Levels.Length + (int)level)];
+            groups = [.. groups.Zip(
+                value.Evaluate(records), (group, level) => group * value.Levels.Length + (int)level)];
         return groups;
     }
 
@@ -92,7 +94,8 @@ internal sealed class SurvivalJob
     /// <summary>As R names it: <c>arm=A, sex=F</c>.</summary>
     public string NameGroup(int group) => _grouping.Variables.Length == 0
         ? "all"
-        : string.Join(", ", _grouping.Variables.Zip(_grouping.Split(group), (one, level) => $"{one.Name}={one.Value.Levels[level]}"));
+        : string.Join(", ",
+            _grouping.Variables.Zip(_grouping.Split(group), (one, level) => $"{one.Name}={one.Value.Levels[level]}"));
 
     public string NameCause(int cause) => $"{Outcome.Event.Name}={Outcome.Event.Levels[cause]}";
 
@@ -109,7 +112,8 @@ internal sealed class SurvivalJob
         if (texts.IsEmpty)
             return [];
         if (Outcome.Time.Column is not { Type: ColumnType.Number } column)
-            throw Formula.Refuse("With times, the time in Surv() must be a column of numbers.", "Name the column alone.");
+            throw Formula.Refuse(
+                "With times, the time in Surv() must be a column of numbers.", "Name the column alone.");
         if (texts.Select(text => Cuts.Check(column, text)).FirstOrDefault(fault => fault is not null) is { } objection)
             throw keys.Refuse(objection.Number, "times", objection.What, objection.Fix);
         ImmutableArray<double> times = [.. texts.Select(Cuts.Read)];
@@ -124,13 +128,15 @@ internal sealed class SurvivalJob
         if (counts.Rows > counts.Used)
             throw new FaultException(new Fault(FaultNumber.EntryTimesMissing,
                 "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",
-                "Select one row of each patient. Or use analysis = regression, family = cox, with Surv(start, stop, event)."));
+                "Select one row of each patient. Or use analysis = regression, family = cox, with Surv(start, stop, "
+                    + "event)."));
     }
 
     private JobResult Describe(State state, JobResult result)
     {
         result = result with { Formula = Formula.Text };
-        result = result.Explain($"The time was '{Outcome.Time.Name}'. Patients with {NameCause(0)} counted as censored.");
+        result = result.Explain(
+            $"The time was '{Outcome.Time.Name}'. Patients with {NameCause(0)} counted as censored.");
         if (Times.IsEmpty)
             result = result.Explain("The job names no times, so it has no curves.");
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))

@@ -21,7 +21,8 @@ internal sealed record TableQuestion(int Length, Func<JobPatients, CancellationT
         AskForReals(length, (patients, _) => new(sum(patients)));
 
     /// <inheritdoc cref="AskForReals(int, Func{JobPatients, double[]})"/>
-    public static TableQuestion AskForReals(int length, Func<JobPatients, CancellationToken, ValueTask<double[]>> sum) =>
+    public static TableQuestion AskForReals(
+        int length, Func<JobPatients, CancellationToken, ValueTask<double[]>> sum) =>
         new(WideNumbers.Measure(length), async (patients, stop) =>
         {
             var answer = new double[WideNumbers.Measure(length)];

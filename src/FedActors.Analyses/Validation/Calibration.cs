@@ -29,7 +29,8 @@ internal sealed class Calibration
 
     /// <param name="outcome">Binary or Real.</param>
     /// <param name="target">Turns a model's numbers back into the units of the column.</param>
-    public Calibration(JobPlan job, CountCohort cohort, OutcomeKind outcome, TargetPlan target, Func<State, TestedModel> modelIn)
+    public Calibration(
+        JobPlan job, CountCohort cohort, OutcomeKind outcome, TargetPlan target, Func<State, TestedModel> modelIn)
     {
         _cohort = cohort;
         _family = outcome == OutcomeKind.Binary ? new Family.Binomial() : new Family.Gaussian();
@@ -63,10 +64,12 @@ internal sealed class Calibration
         var scores = Array.ConvertAll(rows.Answers.ToArray(), answer => IsBinary
             ? _family.Link(Math.Clamp(answer, SmallestRisk, 1 - SmallestRisk))
             : Unscale(answer));
-        var outcomes = Outcomes.Real(Array.ConvertAll(rows.Truth.Labels.ToArray(), label => IsBinary ? label : Unscale(label)));
+        var outcomes = Outcomes.Real(
+            Array.ConvertAll(rows.Truth.Labels.ToArray(), label => IsBinary ? label : Unscale(label)));
         var patients = rows.Patients.IsEmpty ? null : rows.Patients.ToArray();
         if (hasSlope)
-            return new PatientTable(["intercept", "slope"], [.. scores.SelectMany(score => (double[])[1, score])], outcomes, patients);
+            return new PatientTable(
+                ["intercept", "slope"], [.. scores.SelectMany(score => (double[])[1, score])], outcomes, patients);
         return new PatientTable(["intercept"], [.. scores.Select(_ => 1.0)], outcomes, patients) { Offsets = scores };
     }
 
@@ -81,11 +84,12 @@ internal sealed class Calibration
         // A test of "slope = 0" would mislead: the ideal is 1.
         result = result with
         {
-            Terms = [intercept.Publish(0, "calibrationIntercept"), slope.Publish(1, "calibrationSlope") with { P = null }],
+            Terms = [intercept.Publish(0, "calibrationIntercept"),
+                slope.Publish(1, "calibrationSlope") with { P = null }],
         };
         if (result.Terms.Any(term => term.StandardError is null))
-            result = result.Warn(FaultNumber.EstimateMissing, "The calibration has no finite fit. The prediction is the "
-                + "same for all patients, or it tells the outcomes apart perfectly.");
+            result = result.Warn(FaultNumber.EstimateMissing, "The calibration has no finite fit. The prediction is "
+                + "the same for all patients, or it tells the outcomes apart perfectly.");
         if (!IsBinary)
             return result.Explain("The calibration intercept is the mean of observed minus predicted. The calibration "
                 + "slope comes from a linear regression of the outcome on the prediction.");

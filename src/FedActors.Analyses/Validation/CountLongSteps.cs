@@ -1,7 +1,6 @@
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 

@@ -45,7 +45,8 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         ModelTest test = input.Method.IsGaussian
             ? new NumberTest(new Spread(mean, fit.Moments.OutcomeDeviation), new TargetPlan())
             : new BinaryTest(mean, BinaryEvaluation.ThresholdFor(mean), regression.Job.Evaluation.Specificity);
-        return new TestedModel(async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), test);
+        return new TestedModel(
+            async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), test);
     }
 
     private static Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)
@@ -65,10 +66,12 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
         var point = fit.Search!.Point;
         var all = fit.Final!.Sums.Derivatives;
         var own = method.Differentiate(rows, fit, point);
-        var others = Derivatives.Read([.. all.ToNumbers().Zip(own.ToNumbers(), (total, part) => total - part)], point.Length);
+        var others = Derivatives.Read(
+            [.. all.ToNumbers().Zip(own.ToNumbers(), (total, part) => total - part)], point.Length);
         var free = method.Objective.ListFree(fit.Search.Aliased);
         var hessian = new Cholesky(others.ReadCurvature, free, LeastShare);
-        if (hessian.Kept.Count < free.Length || free.Any(k => others.ReadCurvature(k, k) < LeastShare * all.ReadCurvature(k, k)))
+        if (hessian.Kept.Count < free.Length
+            || free.Any(k => others.ReadCurvature(k, k) < LeastShare * all.ReadCurvature(k, k)))
             return null;
         return [.. point.Zip(hessian.Solve(others.Gradient), (value, step) => value - step)];
     }

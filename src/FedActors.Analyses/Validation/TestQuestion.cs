@@ -1,7 +1,5 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Validation;
@@ -24,7 +22,8 @@ internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]?
     public TestSums Read(OpenSum sum)
     {
         var tally = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
-        var sums = new TestSums(sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], tally.Counts);
+        var sums = new TestSums(
+            sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], tally.Counts);
         return Histogram is null ? sums : sums with { Histogram = Histogram, Measures = tally };
     }
 

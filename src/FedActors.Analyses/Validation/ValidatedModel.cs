@@ -47,7 +47,8 @@ internal sealed class ValidatedModel : IValidated
     public void AddTo(Selection selection)
     {
         if (Outcome == OutcomeKind.Survival)
-            selection.Need(Key, new SurvivalOutcome(Target.Start is { } start ? Read(start) : null, Read(Target.Time), Read(Target.Event)));
+            selection.Need(Key, new SurvivalOutcome(
+                Target.Start is { } start ? Read(start) : null, Read(Target.Time), Read(Target.Event)));
         else
             AddTarget(selection);
         foreach (var input in _preparation.Inputs.Where(input => input.Missing == MissingRule.Drop))
@@ -68,7 +69,8 @@ internal sealed class ValidatedModel : IValidated
             result = result.Warn(FaultNumber.InputsChanged, $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
         return result.Explain($"We tested a finished model ({NameKind()}, SHA-256 {_job.Start}) without training it. "
-            + "Missing inputs were treated as in its training. If it was trained on these patients, the figures are too good.");
+            + "Missing inputs were treated as in its training. If it was trained on these patients, "
+            + "the figures are too good.");
     }
 
     private string NameKind() =>
@@ -82,7 +84,8 @@ internal sealed class ValidatedModel : IValidated
             selection.Count(new Grouping(Key, new Variable(target)));
             var classes = target.Levels.Select(Target.Classes.Contains).ToList();
             selection.Refuse(target.Test(value => !IsKnown(value, classes)), Key,
-                $"The target '{target.Name}' has values that the model does not know.", "Leave them out with job.where.");
+                $"The target '{target.Name}' has values that the model does not know.",
+                "Leave them out with job.where.");
             if (Outcome == OutcomeKind.Binary)
                 selection.Event = target;
         }

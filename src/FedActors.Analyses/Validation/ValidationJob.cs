@@ -1,12 +1,9 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Validation;
@@ -76,8 +73,10 @@ internal sealed class ValidationJob
             return [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
         double[] risks = [.. keys.ReadList("thresholds").Select(Column.NumberOf).Distinct().Order()];
         // A finer threshold could aim at one patient's risk.
-        if (risks.Length > MostDecisions || !Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk))
-            throw keys.Refuse(FaultNumber.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
+        if (risks.Length > MostDecisions
+            || !Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk))
+            throw keys.Refuse(
+                FaultNumber.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
                 $"List up to {MostDecisions} numbers between 0 and 1, with up to three decimals.");
         return risks;
     }

@@ -17,7 +17,7 @@ public sealed record Metric(string Name, double Minimum, double Maximum, bool Is
 
     // Results have these keys beside their metrics.
     private static readonly ImmutableArray<string> Reserved =
-        ["auto", "beyond", "events", "failed", "hospital", "hospitals", "metric", "missed", "n", "brier", "own"];
+        ["auto", "beyond", "brier", "events", "failed", "hospital", "hospitals", "metric", "missed", "n", "own"];
 
     /// <summary>Stands for the first metric of a job.</summary>
     public static Metric Auto { get; } = new("auto", 0, 1, IsHigherBetter: true);

@@ -19,7 +19,8 @@ public sealed record Chart(string Name, string Caption, Axis X, Axis Y, Line[] L
 
 /// <summary>One estimate in each row.</summary>
 /// <param name="Neutral">The value without an effect.</param>
-public sealed record Forest(string Name, string Caption, Axis Axis, double Neutral, ForestRow[] Rows) : Figure(Name, Caption);
+public sealed record Forest(string Name, string Caption, Axis Axis, double Neutral, ForestRow[] Rows) : Figure(
+    Name, Caption);
 
 /// <param name="Text">The estimate and its interval in numbers.</param>
 public sealed record ForestRow(string Label, double Value, Interval Ends, string Text, bool IsSummary = false);
@@ -47,7 +48,8 @@ public static class Figures
         var terms = result.Terms.Where(term => term is { Name: not "(Intercept)", Low: not null }).ToList();
         if (result.Formula is null || terms.Count is 0 or > MostRows)
             return null;
-        var rows = terms.Select(term => CreateRow(result, term.Name, term.Estimate!.Value, term.Low!.Value, term.High!.Value));
+        var rows = terms.Select(
+            term => CreateRow(result, term.Name, term.Estimate!.Value, term.Low!.Value, term.High!.Value));
         return CreateForest(result, "forest", "Each term with its 95 % interval, for one unit of its column.", rows);
     }
 
@@ -57,8 +59,11 @@ public static class Figures
         var summaries = (result.FindTable("heterogeneity")?.Rows ?? []).Where(row => row.Values[^1] > 0);
         foreach (var (k, (labels, summary)) in summaries.Take(MostForests).Index())
         {
-            var rows = byTerm[labels[0]].Select(row => CreateRow(result, row.Labels[1], row.Values[0], row.Values[2], row.Values[3]))
-                .Append(CreateRow(result, "Random effects", summary[0], summary[2], summary[3]) with { IsSummary = true });
+            var rows = byTerm[labels[0]].Select(
+                row => CreateRow(result, row.Labels[1], row.Values[0], row.Values[2], row.Values[3]))
+                .Append(CreateRow(
+                    result, "Random effects", summary[0], summary[2], summary[3]) with
+                { IsSummary = true });
             var caption = $"{labels[0]} at each hospital, with 95 % intervals. tau² = {ResultText.Short(summary[5])}, "
                 + $"I² = {ResultText.Percent(summary[6] / 100)}.";
             yield return CreateForest(result, $"by-hospital-{k + 1}", caption, rows);
@@ -69,7 +74,8 @@ public static class Figures
     {
         Func<double, double> scale = result.Ratio is null ? value => value : Math.Exp;
         return new ForestRow(
-            label, scale(estimate), new Interval(scale(low), scale(high)), PaperTables.WriteEffect(result, estimate, low, high));
+            label, scale(estimate), new Interval(scale(low), scale(high)),
+            PaperTables.WriteEffect(result, estimate, low, high));
     }
 
     private static Forest CreateForest(JobResult result, string name, string caption, IEnumerable<ForestRow> all)
@@ -89,20 +95,25 @@ public static class Figures
             return null;
         var isSurvival = curves[0].Name == "survival";
         var start = isSurvival ? 1.0 : 0;
-        var shares = curves.SelectMany(curve => curve.Points).SelectMany(point => (double[])[point[1], point[3], point[4]]);
-        var y = Axis.Around(isSurvival ? "Survival" : "Cumulative incidence", shares.Append(start), 0, 1, isShare: true);
+        var shares = curves.SelectMany(curve => curve.Points)
+            .SelectMany(point => (double[])[point[1], point[3], point[4]]);
+        var y = Axis.Around(
+            isSurvival ? "Survival" : "Cumulative incidence", shares.Append(start), 0, 1, isShare: true);
         // Numbers at risk are known only at the times of the grid.
         var ticks = ChooseTicks([0, .. curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point[0])]);
         var x = new Axis(NameTime(result), 0, end, [.. ticks.Select(tick => (tick, ResultText.Short(tick, 6)))]);
-        var lines = curves.Select((curve, k) => new Line([[0, start], .. curve.Points], NameStyle(k), curve.Group!, IsStep: true)
-        {
-            Band = [[0, start, start], .. curve.Points.Select(point => (double[])[point[0], point[3], point[4]])],
-        });
+        var lines = curves.Select(
+            (curve, k) => new Line([[0, start], .. curve.Points], NameStyle(k), curve.Group!, IsStep: true)
+            {
+                Band = [[0, start, start], .. curve.Points.Select(point => (double[])[point[0], point[3], point[4]])],
+            });
         var groups = curves.Index().DistinctBy(curve => curve.Item.Group!.Split(';')[0]);
-        return new Chart(curves[0].Name, "The shaded bands are pointwise 95 % intervals. The curves step at the times of "
-            + "the grid. The numbers below count the patients who are still observed after each time.", x, y, [.. lines])
+        return new Chart(curves[0].Name, "The shaded bands are pointwise 95 % intervals. The curves step at the times "
+            + "of the grid. The numbers below count the patients who are still observed after each time.", x, y,
+                [.. lines])
         {
-            AtRisk = [.. groups.Select(curve => new RiskLine(NameStyle(curve.Index), time => CountRemaining(curve.Item, time)))],
+            AtRisk = [.. groups.Select(
+                curve => new RiskLine(NameStyle(curve.Index), time => CountRemaining(curve.Item, time)))],
         };
     }
 
@@ -133,7 +144,8 @@ public static class Figures
         if (result.FindCurve("roc") is not { } roc)
             return null;
         var x = Axis.Between("1 − specificity", 0, 1, isShare: true);
-        return new Chart("roc", "The ROC curve. A coin toss follows the dashed line.", x, x with { Name = "Sensitivity" },
+        return new Chart(
+            "roc", "The ROC curve. A coin toss follows the dashed line.", x, x with { Name = "Sensitivity" },
             [DrawDiagonal(x), new Line(roc.Points, "federated")]);
     }
 
@@ -146,7 +158,8 @@ public static class Figures
             ? Axis.Around("Predicted", values)
             : Axis.Around("Predicted", values.Append(0), 0, 1, isShare: true);
         return new Chart("calibration", "Each dot is a group of patients with similar predictions, with its 95 % "
-            + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" }, [DrawDiagonal(x)])
+            + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" },
+                [DrawDiagonal(x)])
         {
             Dots = [.. curve.Points.Select(point => new Dot(point[0], point[1], new Interval(point[2], point[3])))],
         };
@@ -159,15 +172,16 @@ public static class Figures
         var x = Axis.Between("Risk threshold", 0, curve.Points[^1][0], isShare: true);
         var y = Axis.Between("Net benefit", -share / 5, 1.05 * share);
         // The net benefit of treating all falls without end.
-        var all = Enumerable.Range(0, 200).Select(k => x.To * k / 200).Select(risk => (double[])[risk, share - (1 - share) * risk / (1 - risk)]);
+        var all = Enumerable.Range(0, 200).Select(k => x.To * k / 200)
+            .Select(risk => (double[])[risk, share - (1 - share) * risk / (1 - risk)]);
         Line[] lines =
         [
             new([[0, 0], [x.To, 0]], "guess"),
             new(all.Where(point => point[1] >= y.From), "alone", "treat all"),
             new(curve.Points.Where(point => point[1] >= y.From), "federated", "prediction"),
         ];
-        return new Chart("net-benefit", "The decision curve. The prediction helps at thresholds where it lies above both "
-            + "treating all and treating nobody (dashed).", x, y, lines);
+        return new Chart("net-benefit", "The decision curve. The prediction helps at thresholds where it lies above "
+            + "both treating all and treating nobody (dashed).", x, y, lines);
     }
 
     private static Line DrawDiagonal(Axis axis) => new([[axis.From, axis.From], [axis.To, axis.To]], "guess");

@@ -42,9 +42,11 @@ public static class PaperTables
     internal static string WriteP(double? p) => p is >= 0 and var chance ? ResultText.Chance(chance) : ResultText.None;
 
     /// <summary>An estimate and its interval, as ratios if the result has them.</summary>
-    internal static string WriteEffect(JobResult result, double estimate, double low, double high) => result.Ratio is null
+    internal static string WriteEffect(JobResult result, double estimate, double low, double high) =>
+        result.Ratio is null
         ? WriteInterval(estimate, new Interval(low, high), value => WriteEstimate(value, high - low))
-        : WriteInterval(Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
+        : WriteInterval(
+            Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
 
     // The interval decides the digits.
     private static string WriteEstimate(double value, double width) => width is > 1e-6 and < 1e9
@@ -76,7 +78,8 @@ public static class PaperTables
             return null;
         var rows = result.Terms.Select(term => new[] { term.Name, WriteTerm(term), WriteP(term.P) });
         if (result.Formula is null)
-            return new TextTable("calibration-table", "Calibration", ["", NameEffect(result)], [.. rows.Select(row => row[..2])])
+            return new TextTable(
+                "calibration-table", "Calibration", ["", NameEffect(result)], [.. rows.Select(row => row[..2])])
             {
                 Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
             };
@@ -84,7 +87,8 @@ public static class PaperTables
         return new TextTable("estimates", title, ["Term", NameEffect(result), "p"], [.. rows])
         {
             Note = "An estimate is for one unit of its column. A category is compared with its reference. "
-                + (result.Ratio is not null && result.Terms[0].Name == "(Intercept)" ? "The intercept is no ratio, but the baseline. " : "")
+                + (result.Ratio is not null
+                    && result.Terms[0].Name == "(Intercept)" ? "The intercept is no ratio, but the baseline. " : "")
                 + "A dash stands for a number that does not exist.",
         };
 
@@ -103,7 +107,9 @@ public static class PaperTables
         });
         return new TextTable("test-table", "Tests", ["Test", "Statistic", "df", "p"], [.. rows])
         {
-            Note = result.Terms.IsEmpty ? "" : "A test with a term's name tests all coefficients of that term together.",
+            Note = result.Terms.IsEmpty
+                ? ""
+                : "A test with a term's name tests all coefficients of that term together.",
         };
     }
 
@@ -138,20 +144,25 @@ public static class PaperTables
         // A long grid is shown at about ten of its times, and always at the last.
         var every = (times.Count + 9) / 10;
         var rows = times.Index().Where(time => (times.Count - 1 - time.Index) % every == 0)
-            .Select(string[] (time) => [ResultText.Short(time.Item, 6), .. curves.Select(curve => WritePoint(curve, time.Index))]);
+            .Select(string[] (time) =>
+                [ResultText.Short(time.Item, 6), .. curves.Select(curve => WritePoint(curve, time.Index))]);
         var title = curves[0].Name == "survival" ? "Survival" : "Cumulative incidence";
-        return new TextTable($"{curves[0].Name}-table", title, ["Time", .. curves.Select(curve => curve.Group!)], [.. rows])
+        return new TextTable(
+            $"{curves[0].Name}-table", title, ["Time", .. curves.Select(curve => curve.Group!)], [.. rows])
         {
             Note = "In percent, with 95 % intervals.",
         };
 
-        static string WritePoint(ResultCurve curve, int k) => curve.Points.ElementAtOrDefault(k) is [_, var share, _, var low, var high, ..]
+        static string WritePoint(ResultCurve curve, int k) =>
+            curve.Points.ElementAtOrDefault(k) is [_, var share, _, var low, var high, ..]
             ? WriteInterval(share, new Interval(low, high), value => ResultText.Fixed(100 * value, 1))
             : ResultText.None;
     }
 
-    private static TextTable? WriteLogRank(JobResult result) => Write(result, "log-rank", "Observed and expected events",
-        ["Group", "Event", "Patients", "Observed", "Expected"], values => values.Select(value => ResultText.Count(value)));
+    private static TextTable? WriteLogRank(JobResult result) =>
+        Write(result, "log-rank", "Observed and expected events",
+        ["Group", "Event", "Patients", "Observed", "Expected"],
+        values => values.Select(value => ResultText.Count(value)));
 
     private static TextTable? WriteBalance(JobResult result)
     {
@@ -169,10 +180,12 @@ public static class PaperTables
     }
 
     private static TextTable? WriteHeterogeneity(JobResult result) => Write(result, "heterogeneity",
-        "Heterogeneity between hospitals", ["Term", $"Random effects: {NameEffect(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
+        "Heterogeneity between hospitals",
+        ["Term", $"Random effects: {NameEffect(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
         values =>
         [
-            WriteEffect(result, values[0], values[2], values[3]), ResultText.Short(values[5]), ResultText.Percent(values[6] / 100),
+            WriteEffect(result, values[0], values[2], values[3]), ResultText.Short(values[5]),
+                ResultText.Percent(values[6] / 100),
             ResultText.Short(values[7]), WriteP(values[8]), ResultText.Count(values[9]),
         ]);
 
@@ -186,7 +199,8 @@ public static class PaperTables
     }
 
     private static TextTable? Write(
-        JobResult result, string name, string title, ImmutableArray<string> head, Func<double[], IEnumerable<string>> writeCells)
+        JobResult result, string name, string title, ImmutableArray<string> head,
+        Func<double[], IEnumerable<string>> writeCells)
     {
         var rows = result.FindTable(name)?.Rows.Select(string[] (row) => [.. row.Labels, .. writeCells(row.Values)]);
         return rows is null ? null : new TextTable($"{name}-table", title, head, [.. rows]);

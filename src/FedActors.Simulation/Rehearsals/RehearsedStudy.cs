@@ -45,7 +45,8 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
             throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
                 "A rehearsal of a study needs jobs with the same query and dictionary, and without programs.",
-                $"{options.JobFile}: study.jobs", "Give each job the same data section, or rehearse the jobs one by one."));
+                $"{options.JobFile}: study.jobs",
+                "Give each job the same data section, or rehearse the jobs one by one."));
         return new RehearsedStudy(plan.Name, plan.Purpose, jobs)
         {
             HasBudget = plan.Budget is not null,

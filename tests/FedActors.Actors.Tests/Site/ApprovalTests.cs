@@ -238,10 +238,10 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
-    [TestCase("formula = \"age ~ 1\"", Verdict.Approved)]
-    [TestCase("formula = \"age ~ 1\", by-hospital = on", Verdict.Pending)]
-    [TestCase("formula = \"I(age / 10) ~ 1\"", Verdict.Pending)]
-    [TestCase("formula = \"age ~ 1\", patients-per-coefficient = 1", Verdict.Refused)]
+    [TestCase("formula = \"x ~ 1\"", Verdict.Approved)]
+    [TestCase("formula = \"x ~ 1\", by-hospital = on", Verdict.Pending)]
+    [TestCase("formula = \"I(x / 10) ~ 1\"", Verdict.Pending)]
+    [TestCase("formula = \"x ~ 1\", patients-per-coefficient = 1", Verdict.Refused)]
     public void An_allowance_covers_only_a_plain_regression_within_the_policy(string keys, Verdict verdict)
     {
         Approve(unplannedJobs: 1);

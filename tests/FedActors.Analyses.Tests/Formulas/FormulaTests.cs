@@ -26,7 +26,8 @@ public sealed class FormulaTests
     // The names are those of R's model.matrix.
     [TestCase("y ~ I(age/1000000) + I(age*100000) + I(age-0.0001) + I(age+1000.50)",
         "(Intercept)|I(age/1e+06)|I(age * 1e+05)|I(age - 1e-04)|I(age + 1000.5)")]
-    [TestCase("y ~ log(`serum crea`+1) + I(sex=='M') - 1", "log(`serum crea` + 1)|I(sex == \"M\")FALSE|I(sex == \"M\")TRUE")]
+    [TestCase(
+        "y ~ log(`serum crea`+1) + I(sex=='M') - 1", "log(`serum crea` + 1)|I(sex == \"M\")FALSE|I(sex == \"M\")TRUE")]
     [TestCase("y ~ sex:age + age + 0 + 1", "(Intercept)|age|sexM:age")]
     [TestCase("y ~ 1", "(Intercept)")]
     public void Columns_have_the_names_of_R(string formula, string names) =>
@@ -91,13 +92,15 @@ public sealed class FormulaTests
     {
         var terms = string.Join(" + ", Enumerable.Range(1, 100).Select(k => $"I(age + {k})"));
 
-        Assert.That(() => CreateDesign($"y ~ ({terms})^5"), Throws.InstanceOf<FaultException>().With.Message.Contains("500 terms"));
+        Assert.That(() => CreateDesign($"y ~ ({terms})^5"),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("500 terms"));
     }
 
     [Test]
     public void Any_words_are_a_formula_or_get_a_numbered_refusal()
     {
-        var words = "age sex y hospital I( log( ns( c( offset( strata( factor( ifelse( ( ) ) + - * : ^ / ~ , = == %in% ! | [, ] 0 1 2 80 1e999 'F' ` NA knots"
+        var words = "age sex y hospital I( log( ns( c( offset( strata( factor( ifelse( ( ) ) + - * : ^ / ~ , "
+            + "= == %in% ! | [, ] 0 1 2 80 1e999 'F' ` NA knots"
             .Split(' ');
 
         Choose(words).Array[1, 12].Sample(some => IsReadOrRefused($"y ~ {string.Join(' ', some)}"), iter: 20_000);
@@ -110,11 +113,14 @@ public sealed class FormulaTests
         var leaves = Choose("age", "sex", "y", "`serum crea`", "0", "1", "2", "80", "'F'", "NA", "c()", "c(40, 90)",
             "ns(age, knots = 60, Boundary.knots = c(40, 90))");
         var calls = Choose("I({0})", "({0})", "-{0}", "!{0}", "log({0})", "factor({0})", "is.na({0})", "offset({0})",
-            "strata({0}, {1})", "ifelse({0}, {1}, 1)", "{0}[, 1]", "{0} + {1}", "{0} - {1}", "{0} * {1}", "{0}:{1}", "{0}^{1}",
-            "{0} == {1}", "{0} < {1}", "{0} & {1}", "{0} %in% {1}", "ns({0}, knots = {1}, Boundary.knots = {1})", "`+`({0})");
+            "strata({0}, {1})", "ifelse({0}, {1}, 1)", "{0}[, 1]", "{0} + {1}", "{0} - {1}", "{0} * {1}", "{0}:{1}",
+            "{0}^{1}",
+            "{0} == {1}",
+            "{0} < {1}", "{0} & {1}", "{0} %in% {1}", "ns({0}, knots = {1}, Boundary.knots = {1})", "`+`({0})");
         var trees = Gen.Recursive<string>((depth, tree) => depth > 2
             ? leaves
-            : Gen.OneOf(leaves, Gen.Select(calls, tree, tree, (call, a, b) => call.Replace("{0}", a).Replace("{1}", b))));
+            : Gen.OneOf(
+                leaves, Gen.Select(calls, tree, tree, (call, a, b) => call.Replace("{0}", a).Replace("{1}", b))));
 
         trees.Sample(tree => IsReadOrRefused($"y ~ {tree}"), iter: 20_000);
     }

@@ -35,13 +35,15 @@ public sealed class PaperTests
     {
         using var job = new MadeUpJob();
 
-        Succeed("rehearse", "samples/stroke-trial/study.conf", "--data", SharedFolder.Path("data/ist"), "--out", job.Out);
+        Succeed("rehearse", "samples/stroke-trial/study.conf", "--data", SharedFolder.Path("data/ist"), "--out",
+            job.Out);
 
         var aspirin = Read(job.PathOf("out", "results", "adjusted")).Terms.Single(term => term.Name == "aspirin");
         var logRank = Read(job.PathOf("out", "results", "survival")).Tests!.Value[0];
         var score = Read(job.PathOf("out", "results", "score")).Metrics!;
         var readme = File.ReadAllText(Path.Combine(Checkout.Root, "samples", "stroke-trial", "README.md"));
-        Assert.That(readme, Does.Contain(FormattableString.Invariant($"aspirin | {Math.Exp(aspirin.Estimate!.Value):F7} ")));
+        Assert.That(
+            readme, Does.Contain(FormattableString.Invariant($"aspirin | {Math.Exp(aspirin.Estimate!.Value):F7} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"chi-square | {logRank.Statistic:F6} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"prediction | {score.Auroc:F5} ")));
         Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(7));
@@ -75,7 +77,8 @@ public sealed class PaperTests
             job { name = fit, training.rounds = 2, model { kind = external, trainer = own, start = start.safetensors }
             {{common}} }
             """);
-        File.WriteAllText(job.PathOf("test.conf"), $"job {{ name = test, analysis = validate, model.from = fit, {common} }}");
+        File.WriteAllText(
+            job.PathOf("test.conf"), $"job {{ name = test, analysis = validate, model.from = fit, {common} }}");
         Succeed("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("fit"));
 
         Succeed("rehearse", job.PathOf("test.conf"), "--out", job.Out);
@@ -83,7 +86,8 @@ public sealed class PaperTests
 
         var result = Read(job.Out);
         var hasTarget = keys.StartsWith("target", StringComparison.Ordinal);
-        Assert.That(hasTarget ? result.Metrics!.Brier : result.Metrics!.Main, Is.EqualTo(hasTarget ? 0.01 : 0.5).Within(1e-4));
+        Assert.That(
+            hasTarget ? result.Metrics!.Brier : result.Metrics!.Main, Is.EqualTo(hasTarget ? 0.01 : 0.5).Within(1e-4));
         Assert.That(result.Patients!.Used, Is.EqualTo(300));
         Assert.That(result.ToBytes(), Is.EqualTo(Read(job.PathOf("simulated")).ToBytes()));
     }
@@ -94,5 +98,6 @@ public sealed class PaperTests
         Assert.That(ended.ExitCode, Is.Zero, ended.Error);
     }
 
-    private static JobResult Read(string folder) => JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
+    private static JobResult Read(string folder) =>
+        JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
 }

@@ -51,7 +51,8 @@ public sealed class EqualToRTests
     public async Task Made_up_patients_give_the_figures_of_R(int number)
     {
         var reference = MadeUpCases[number]!;
-        var expected = reference["numbers"]!.AsObject().Select(pair => Expect(pair.Key, (double?)pair.Value ?? double.NaN));
+        var expected = reference["numbers"]!.AsObject()
+            .Select(pair => Expect(pair.Key, (double?)pair.Value ?? double.NaN));
 
         var result = await Paper.RunAsync($"minimum-count = 1, {reference["keys"]}", (string)reference["query"]!);
 

@@ -37,9 +37,12 @@ public sealed class PaperRulesTests
         Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain("fewer than 5"));
     }
 
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", privacy {{ mode = patient-distributed, epsilon = 1 }}", "no proof")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy { mode = patient-local, epsilon = 1 }", "no proof")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
+    [TestCase(
+        $"{Logistic}, formula = \"sick ~ age\", privacy {{ mode = patient-distributed, epsilon = 1 }}", "no proof")]
+    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy { mode = patient-local, "
+        + "epsilon = 1 }", "no proof")]
+    [TestCase(
+        $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
     [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "not a count")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = \"age - 70\"", "below 0")]
@@ -48,8 +51,10 @@ public sealed class PaperRulesTests
     [TestCase($"{Logistic}, formula = \"sick ~ age\", inputs = [age]", "not a key of this analysis")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", training.l2 = 1", "has no effect")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", model.kind = mlp", "has no effect")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ age\", errors = model", "robust")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(2 * treated)\"", "no finite fit")]
+    [TestCase(
+        $"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ age\", errors = model", "robust")]
+    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(2 * treated)\"",
+        "no finite fit")]
     [TestCase($"{Logistic}, formula = \"sick ~ age + strata(hospital)\", firth = on", "no strata(hospital)")]
     [TestCase($"{Cox}, formula = \"Surv(days, sex) ~ age\"", "which value of 'sex' is the event")]
     [TestCase($"{Cox}, formula = \"Surv(days, cause) ~ age\"", "several causes")]
@@ -66,10 +71,12 @@ public sealed class PaperRulesTests
     [Test]
     public async Task Times_that_differ_only_by_a_rounding_error_are_tied()
     {
-        const string Query = "SELECT *, (age / 10)::DOUBLE AS s, ((age + days // 20) / 10)::DOUBLE AS u FROM 'ward.csv'";
+        const string Query = "SELECT *, (age / 10)::DOUBLE AS s, "
+            + "((age + days // 20) / 10)::DOUBLE AS u FROM 'ward.csv'";
 
         var computed = await Paper.RunAsync($"{Cox}, formula = \"Surv(u - s, died) ~ sex\"", Query);
-        var whole = await Paper.RunAsync($"{Cox}, formula = \"Surv(t, died) ~ sex\"", "SELECT *, days // 20 AS t FROM 'ward.csv'");
+        var whole = await Paper.RunAsync(
+            $"{Cox}, formula = \"Surv(t, died) ~ sex\"", "SELECT *, days // 20 AS t FROM 'ward.csv'");
 
         Assert.That(computed.Terms[0].Estimate, Is.EqualTo(whole.Terms[0].Estimate).Within(1e-12));
     }
@@ -77,7 +84,8 @@ public sealed class PaperRulesTests
     [Test]
     public async Task The_AUROC_of_a_score_does_not_depend_on_its_calibration()
     {
-        var calibrated = await Paper.RunAsync("analysis = validate, target = sick, prediction = \"plogis(age / 20 - 4)\"");
+        var calibrated = await Paper.RunAsync(
+            "analysis = validate, target = sick, prediction = \"plogis(age / 20 - 4)\"");
         var far = await Paper.RunAsync("analysis = validate, target = sick, prediction = \"plogis(5 + age / 1e4)\"");
 
         Assert.That(far.Metrics!.Auroc, Is.EqualTo(calibrated.Metrics!.Auroc).Within(1e-3));
@@ -100,7 +108,8 @@ public sealed class PaperRulesTests
             "SELECT hospital, sex, if(n <= 2, NULL, arm) AS arm, if(n <= 2, NULL, smokes = 1) AS smokes "
             + "FROM (SELECT *, row_number() OVER (PARTITION BY sex) AS n FROM 'ward.csv')");
 
-        var rows = result.FindTable("patients")!.Rows.ToLookup(row => (row.Labels[0], row.Labels[2]), row => row.Values);
+        var rows = result.FindTable("patients")!.Rows.ToLookup(
+            row => (row.Labels[0], row.Labels[2]), row => row.Values);
         Assert.That(rows[("arm", "patients")].Count(cells => cells.All(double.IsNaN)), Is.EqualTo(1));
         foreach (var hidden in new[] { ("arm", "missing"), ("arm", "share"), ("smokes", "missing"), ("smokes", "patients") })
             Assert.That(rows[hidden].SelectMany(cells => cells), Is.Not.Empty.And.All.NaN, $"{hidden}");
@@ -122,7 +131,8 @@ public sealed class PaperRulesTests
     [TestCase("analysis = regression, family = negative-binomial, formula = \"sick ~ age\"", "theta is infinite")]
     [TestCase($"{Logistic}, formula = \"sick ~ log(visits)\"", "logarithm of 0")]
     [TestCase($"{Logistic}, formula = \"sick ~ age + sex\", where = \"sex == 'F'\"", "'sex' has no coefficient")]
-    [TestCase($"{Logistic}, formula = \"sick ~ I(sick * smokes) + age\"", "no finite estimate exists for 'I(sick * smokes)'.")]
+    [TestCase($"{Logistic}, formula = \"sick ~ I(sick * smokes) + age\"",
+        "no finite estimate exists for 'I(sick * smokes)'.")]
     [TestCase($"{Cox}, formula = \"Surv(days - 1, died) ~ age\"", "were not tested")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(age * visits^4)\", "
         + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "no estimate of their own")]
@@ -150,9 +160,11 @@ public sealed class PaperRulesTests
     [Test]
     public async Task A_curve_of_few_events_and_its_counts_are_hidden()
     {
-        const string Query = "SELECT *, row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, 50) AS bled FROM 'ward.csv'";
+        const string Query = "SELECT *, row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, "
+            + "50) AS bled FROM 'ward.csv'";
 
-        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [400]", Query);
+        var result = await Paper.RunAsync(
+            "analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [400]", Query);
 
         Assert.That(result.Curves.Select(curve => curve.Group), Is.EqualTo(["sex=M"]));
         Assert.That(result.FindTable("log-rank")!.Rows.Select(row => row.Values[1]), Is.All.NaN);
@@ -161,8 +173,8 @@ public sealed class PaperRulesTests
     [Test]
     public async Task A_hospital_with_a_small_group_publishes_no_estimate_of_its_own()
     {
-        const string Query = "SELECT *, row_number() OVER (PARTITION BY hospital, sick) <= if(hospital = 'd', 2, 10) AS drug "
-            + "FROM 'ward.csv'";
+        const string Query = "SELECT *, row_number() OVER (PARTITION BY hospital, sick) <= if(hospital = 'd', 2, 10) "
+            + "AS drug FROM 'ward.csv'";
 
         var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug + age\", by-hospital = on", Query);
 
@@ -220,7 +232,8 @@ public sealed class PaperRulesTests
         var ages = File.ReadLines(Path.Combine(Paper.Folder, "ward.csv")).Skip(1).Select(line => line.Split(','))
             .Select(cells => SharedFolder.Number(cells[2]) + SharedFolder.Number(cells[9]) / 7).Order().ToList();
 
-        var result = await Paper.RunAsync("analysis = describe, inputs = [x]", "SELECT hospital, age + w / 7 AS x FROM 'ward.csv'");
+        var result = await Paper.RunAsync(
+            "analysis = describe, inputs = [x]", "SELECT hospital, age + w / 7 AS x FROM 'ward.csv'");
 
         var numbers = ResultNumbers.List(result);
         var error = numbers["patients/x//quartile error/all"];
@@ -236,7 +249,8 @@ public sealed class PaperRulesTests
         var result = await Paper.RunAsync(keys);
 
         var files = Figures.List(result).Select(figure => XDocument.Parse(Pages.Render(figure))).ToList();
-        Assert.That(files.Select(file => $"{file.Root!.Name}"), Has.Exactly(figures).EqualTo("{http://www.w3.org/2000/svg}svg"));
+        Assert.That(files.Select(file => $"{file.Root!.Name}"),
+            Has.Exactly(figures).EqualTo("{http://www.w3.org/2000/svg}svg"));
         Assert.That(string.Concat(files), Does.Not.Contain("NaN"));
         Assert.That(Pages.Render(result), Does.Contain("We analysed 600 patients of 4 hospitals."));
     }

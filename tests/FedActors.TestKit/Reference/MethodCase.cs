@@ -39,7 +39,8 @@ public sealed class MethodCase(string name)
         if (Kind != "heterogeneity" && names.Count > 0 && !names.SequenceEqual(result.Terms.Select(term => term.Name)))
             differences.Add("The terms have other names, or another order.");
         var infinite = Other["noFiniteEstimate"]?.AsArray().Select(term => (string)term!) ?? [];
-        if (infinite.Any() && !infinite.SequenceEqual(result.Terms.Where(one => one.Estimate is null).Select(one => one.Name)))
+        if (infinite.Any()
+            && !infinite.SequenceEqual(result.Terms.Where(one => one.Estimate is null).Select(one => one.Name)))
             differences.Add("Other terms have no finite estimate.");
         return differences;
     }
@@ -106,7 +107,8 @@ public sealed class MethodCase(string name)
         "observed" or "expected" =>
             Pair(Options["levels"]!["conscious"], value, level => $"log-rank/conscious={level}/died=1/{key}"),
         "F" or "M" when Kind == "kaplan-meier" => ListCurve("survival", $"sex={key}", value),
-        "F" or "M" => value.AsObject().SelectMany(cause => ListCurve("incidence", $"sex={key}; cause={cause.Key[^1]}", cause.Value!)),
+        "F" or "M" => value.AsObject()
+            .SelectMany(cause => ListCurve("incidence", $"sex={key}; cause={cause.Key[^1]}", cause.Value!)),
         "smdBefore" or "smdAfter" => value.AsObject().Select(term => Expect($"balance/{term.Key}/{key}", term.Value)),
         "effectiveSize" => Pair(new JsonArray("untreated", "treated"), value, arm => $"weights/{arm}/{key}"),
         "tau2" or "I2" or "Q" => [Expect($"heterogeneity/{Options["term"]}/{key}", value)],
@@ -120,7 +122,8 @@ public sealed class MethodCase(string name)
 
     private IEnumerable<ExpectedNumber> ListCurve(string curve, string group, JsonNode columns) =>
         columns.AsObject().Where(column => column.Key != "exactTimes").SelectMany(column =>
-            Pair(Options["grid"], column.Value!, time => $"{curve}/{group}/{time}/{column.Key.Replace("estimate", curve)}"));
+            Pair(Options["grid"], column.Value!, time =>
+                $"{curve}/{group}/{time}/{column.Key.Replace("estimate", curve)}"));
 
     private static IEnumerable<ExpectedNumber> Pair(JsonNode? labels, JsonNode values, Func<JsonNode, string> nameOf) =>
         labels!.AsArray().Zip(values.AsArray(), (label, value) => Expect(nameOf(label!), value));
