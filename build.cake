@@ -1,5 +1,7 @@
 // dotnet tool restore && dotnet cake [--target=Default] [--configuration=Release] [--data=DIR] [--minutes=N] [--seed=N]
 
+#load "packaging/pack.cake"
+
 var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
 var data = Argument("data", "");
@@ -85,24 +87,19 @@ Task("Samples").IsDependentOn("Build").Does(() =>
             Information($"{sample} was not run: it needs its publisher's file, --data=DIR.");
 });
 
-// Publishes one folder for researchers (fedactors) and one for nodes (fedactors-node). fedactors needs the .NET
-// runtime, and fedactors-node needs the ASP.NET Core runtime. The node is compiled ahead of time for the build
-// machine's platform, so that a hub restarts faster.
-Task("Pack").IsDependentOn("Test").Does(() =>
+// A hub of three nodes and five hospitals run jobs for --minutes=N, while processes are killed. It needs what step 2 needs.
+Task("Soak").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.EndToEnd.Tests", new DotNetTestSettings
 {
-    foreach (var (project, isAhead) in new[] { ("FedActors.Cli", false), ("FedActors.Node", true) })
-        DotNetPublish($"src/{project}", new DotNetPublishSettings
-        {
-            Configuration = configuration,
-            NoBuild = !isAhead,
-            SelfContained = false,
-            PublishReadyToRun = isAhead,
-            OutputDirectory = $"{artifacts}/{project}",
-        });
-    // The module for the hospitals' own scripts.
-    if (StartProcess("python3", $"python/build_wheel.py {artifacts}") != 0)
-        throw new CakeException("The wheel of the Python module could not be built.");
-});
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "Name=Nothing_acknowledged_is_lost_and_exact_results_stay_the_same",
+    Loggers = { "console;verbosity=detailed" },
+    EnvironmentVariables =
+    {
+        ["FEDACTORS_SOAK_MINUTES"] = Argument("minutes", "30"),
+        ["FEDACTORS_SOAK_SEED"] = Argument("seed", ""),
+    },
+}));
 
 Task("Default").IsDependentOn("Test").IsDependentOn("Samples");
 

@@ -36,6 +36,8 @@ internal sealed class AllCommands
             ResultCommands.Create(terminal, json),
             ConfigCommands.Config(terminal, json),
             ConfigCommands.Doctor(terminal, json),
+            BackupCommands.CreateBackup(terminal, json),
+            BackupCommands.CreateRestore(terminal, json),
         };
         foreach (var group in OperatorCommands.Create(terminal, json))
             root.Add(group);

@@ -187,10 +187,11 @@ internal static class LedgerCommands
         }
         if (reading.Ledger is not { } ledger)
             throw Refused(reading.Damage!, path);
-        if (ledger.Contradiction is null && known is null && charge == default)
+        if (ledger.Contradiction is null && known is null && shared is null && charge == default)
             throw new FaultException(new Fault(FaultNumber.Usage,
                 "The ledger is intact and no witness contradicts it, so there is nothing to reconcile.",
-                path, "If you know that a charge is missing, give --witness, or --epsilon and --delta."));
+                path, "If you know that a charge is missing, give --witness, or --epsilon and --delta. After a "
+                    + "restore, give --shared-up-to with the number that 'fedactors restore' has printed."));
         using var file = PrivacyLedgerFile.Open(path, ledger.Scope, isFlushed: true, out var refusal)
             ?? throw Refused(refusal!, path);
         return file.Reconcile(who, why, known, shared, charge, now) is LedgerDecision.Refused refused

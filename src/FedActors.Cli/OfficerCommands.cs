@@ -24,7 +24,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateApprove()
     {
-        var job = Optional<string?>("--job", "NAME", "Approve this job, which the approved study has not planned.");
+        var job = Optional<string?>("--job", "NAME", "Approve this job: one that is not planned, or any after a restore.");
         var unplanned = Optional<int?>("--unplanned-jobs", "N",
             "Let this many unplanned jobs without noise run without asking you. Default: none.");
         var command = new CommandWithExample("approve",
@@ -163,7 +163,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var name = review.Plan.Name;
         var warnings = Warn(review);
         var waiting = ListWaiting(review);
-        terminal.Notes(waiting.Select(job => $"The unplanned job {job} still waits. To approve it, add --job {job}."));
+        terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
         var text = review.Candidate is { } taken
             ? $"Study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. Its snapshot has {approval.Patients:#,0} "
                 + $"patients. Opted out: {taken.OptedOut:#,0}."

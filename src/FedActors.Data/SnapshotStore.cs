@@ -40,6 +40,15 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     public bool Holds(Digest hash) => File.Exists(Name(hash, "rows"));
 
+    /// <summary>The name that a snapshot would get.</summary>
+    public static Digest ComputeHash(Snapshot snapshot)
+    {
+        using var sha256 = SHA256.Create();
+        using (var writer = new BinaryWriter(new CryptoStream(Stream.Null, sha256, CryptoStreamMode.Write)))
+            snapshot.Write(writer);
+        return new Digest(sha256.Hash);
+    }
+
     /// <summary>Null if the marks are gone or damaged.</summary>
     public PatientMarks? FindMarks(Digest hash)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 
 namespace FedActors.Simulation;
@@ -10,4 +11,15 @@ internal static class DotnetRuntime
         Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
 
     public static string Program { get; } = Path.Combine(Folder, OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet");
+
+    /// <summary>The command that starts another program from this program's folder.</summary>
+    /// <param name="name">Without an extension.</param>
+    public static ImmutableArray<string> LocateNeighbour(string name)
+    {
+        var path = Path.Combine(AppContext.BaseDirectory, name);
+        // A self-contained package has its runtime in the same folder, and no program "dotnet".
+        if (Path.GetDirectoryName(typeof(object).Assembly.Location) != Path.GetDirectoryName(path))
+            return [Program, $"{path}.dll"];
+        return [OperatingSystem.IsWindows() ? $"{path}.exe" : path];
+    }
 }

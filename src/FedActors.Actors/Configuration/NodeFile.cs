@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.SecureAggregation;
@@ -192,6 +193,16 @@ public static class NodeFile
             return policy.Length == 0 || ledger.Length == 0 ? null : new PrivacyFiles(policy, ledger);
         }
     }
+
+    /// <summary>Each key that the file itself sets, with its value as text.</summary>
+    /// <exception cref="FaultException">The file cannot be read.</exception>
+    internal static List<KeyValuePair<string, string>> ListSettings(string path) =>
+        [.. Flatten("node", HoconReader.Of(Parse(path), "node", path, []).ToTree())];
+
+    private static IEnumerable<KeyValuePair<string, string>> Flatten(string key, JsonNode? value) =>
+        value is JsonObject section
+            ? section.SelectMany(inner => Flatten($"{key}.{inner.Key}", inner.Value))
+            : [KeyValuePair.Create(key, $"{value}")];
 
     private static Akka.Configuration.Config Parse(string path)
     {

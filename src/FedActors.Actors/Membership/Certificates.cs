@@ -27,6 +27,24 @@ public static class Certificates
 
     private const string InvitationUnit = "OU=invitation";
 
+    /// <summary>The certificate with its private key, in a form that TLS accepts on every system. The caller disposes
+    /// it.</summary>
+    public static X509Certificate2 PrepareForTls(X509Certificate2 certificate, ECDsa key)
+    {
+        // Windows refuses a key that exists only in memory (dotnet/runtime issue 114640). Loading PKCS #12 gives the
+        // key a place. All systems take this way, so that the tests cover it.
+        using var joined = certificate.CopyWithPrivateKey(key);
+        var bytes = joined.Export(X509ContentType.Pkcs12);
+        try
+        {
+            return X509CertificateLoader.LoadPkcs12(bytes, password: null);
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(bytes);
+        }
+    }
+
     public static X509Certificate2 NewRoot(string name, ECDsa key, DateTimeOffset now, TimeSpan lifetime)
     {
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);

@@ -33,6 +33,9 @@ public sealed class IdentityFolder(string path)
     /// <summary>Whether the member has asked to join, and has not seen the answer yet.</summary>
     public bool IsWaiting => File.Exists(InvitationPath);
 
+    /// <summary>All files that the folder can have. The key comes last, because a node starts only with it.</summary>
+    internal IEnumerable<string> Files => [OwnerPath, MembersPath, RequestFile, InvitationPath, KeyFile];
+
     private string InvitationPath => Path.Combine(path, "waiting.invite");
 
     private string OwnerPath => Path.Combine(path, "owner.json");

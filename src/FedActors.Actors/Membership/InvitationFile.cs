@@ -46,7 +46,7 @@ public sealed record InvitationFile(
         using var certificate = Certificates.Parse(Certificate);
         using var key = ECDsa.Create();
         key.ImportPkcs8PrivateKey(Convert.FromBase64String(OneTimeKey), out _);
-        return certificate.CopyWithPrivateKey(key);
+        return Certificates.PrepareForTls(certificate, key);
     }
 
     /// <summary>Leaves out the key.</summary>

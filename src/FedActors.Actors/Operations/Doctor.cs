@@ -465,6 +465,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 refusal ??= new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, scope);
             if (refusal is null && book?.Population?.Population.FindChange(reading.Ledger!) is { } change)
                 throw new FaultException(change);
+            if (refusal is null && book?.FindUnreconciled(reading.Ledger!.ReconciledAt) is { } unreconciled)
+                throw new FaultException(unreconciled);
             if (!isRunning && refusal is null)
                 PrivacyLedgerFile.Open(files.Ledger, policy.Scope, isFlushed: true, out refusal)?.Dispose();
             return refusal is null

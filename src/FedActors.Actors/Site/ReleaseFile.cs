@@ -71,6 +71,21 @@ public sealed class ReleaseFile(string folder, TimeProvider clock) : IReleaseRec
         }
     }
 
+    /// <summary>Checks the record, and copies it into another folder. Writers go on meanwhile.</summary>
+    /// <inheritdoc cref="Verify" path="/exception"/>
+    /// <exception cref="IOException">The copy cannot be written.</exception>
+    internal void CopyTo(ReleaseFile copy)
+    {
+        var head = Verify(_ => { });
+        if (head == default)
+            return;
+        PrivateFile.WriteAllBytes(copy.HeadPath, head.Write(), isFlushed: false);
+        using var lines = OpenLines(FileAccess.Read);
+        using var copiedLines = PrivateFile.Create(copy.LinesPath);
+        lines.CopyTo(copiedLines);
+        copiedLines.SetLength(head.Bytes);
+    }
+
     private ReleaseHead Write(ReleaseEntry? entry)
     {
         try

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
@@ -30,8 +29,8 @@ public static class StartedSettings
     /// <exception cref="FaultException">One of the two files cannot be read.</exception>
     public static IEnumerable<string> ListUnusedChanges(NodePlan plan)
     {
-        var started = ReadValues(Path.Combine(plan.Data, FileName));
-        var now = ReadValues(plan.File);
+        var started = NodeFile.ListSettings(Path.Combine(plan.Data, FileName));
+        var now = NodeFile.ListSettings(plan.File);
         var changed = started.Except(now).Concat(now.Except(started)).Select(setting => setting.Key).Distinct();
         return changed.Where(key => !IsFollowed(key)).Order(StringComparer.Ordinal);
     }
@@ -39,16 +38,4 @@ public static class StartedSettings
     private static bool IsFollowed(string key) =>
         Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
         || key.Split('.') is ["node", "hospital", "trainers", _, "sha256" or "start"];
-
-    private static List<KeyValuePair<string, string>> ReadValues(string file)
-    {
-        var text = HoconStructure.ReadFile(
-            file, FaultNumber.NodeFileUnreadable, "Run this as the user that runs the node.");
-        return [.. Flatten("node", HoconReader.Of(JobFile.Parse(text, file), "node", file, []).ToTree())];
-    }
-
-    private static IEnumerable<KeyValuePair<string, string>> Flatten(string key, JsonNode? value) =>
-        value is JsonObject section
-            ? section.SelectMany(inner => Flatten($"{key}.{inner.Key}", inner.Value))
-            : [KeyValuePair.Create(key, $"{value}")];
 }

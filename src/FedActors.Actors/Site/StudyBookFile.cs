@@ -75,6 +75,17 @@ public sealed class StudyBookFile(string data) : IStoredBook
         }
     }
 
+    /// <summary>Copies the book as it is now into an empty one. Writers go on meanwhile.</summary>
+    /// <exception cref="FaultException">FA-8111: the book is damaged.</exception>
+    /// <exception cref="IOException">The copy cannot be written.</exception>
+    internal void CopyTo(StudyBookFile copy)
+    {
+        ReadOrThrow();
+        PrivateFile.MakeFolder(copy._folder);
+        foreach (var number in Enumerable.Range(1, _events))
+            File.Copy(Name(number), copy.Name(number));
+    }
+
     // Returns why the next event cannot be read; null if there is no further one.
     private Fault? Follow()
     {

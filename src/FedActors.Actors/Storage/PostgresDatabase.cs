@@ -100,6 +100,16 @@ public static class PostgresDatabase
             new(exitCode, new Fault(number, what, $"{plan.Place}.{key}", fix));
     }
 
+    /// <summary>Whether the database has no table.</summary>
+    /// <exception cref="NpgsqlException">The database cannot be reached.</exception>
+    internal static bool IsEmpty(PostgresPlan plan)
+    {
+        using var connection = new NpgsqlConnection(StringOf(plan));
+        connection.Open();
+        using var command = connection.Command(ListTables);
+        return command.ExecuteScalar() is null;
+    }
+
     /// <summary>
     /// Whether a write failed because another node has claimed the lead. Only the database function from <see
     /// cref="Claim"/> raises this kind of exception.

@@ -140,8 +140,8 @@ public static class HubCluster
     }
 
     private static DotNettySslSetup Tls(Admission admission) => new(
-        admission.Identity.FirstCertificate.CopyWithPrivateKey(admission.Identity.TlsKey), suppressValidation: false,
-        requireMutualAuthentication: true, validateCertificateHostname: false,
+        Certificates.PrepareForTls(admission.Identity.FirstCertificate, admission.Identity.TlsKey),
+        suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
         (certificate, _, peer, _, log) =>
         {
             var refusal = admission.RefusalOf(certificate);

@@ -20,7 +20,7 @@ internal sealed class OwnCertificate(MemberIdentity identity)
             if (_last is { } last && last.TargetCertificate.Equals(newest))
                 return last;
             return _last = SslStreamCertificateContext.Create(
-                newest.CopyWithPrivateKey(identity.TlsKey), null, offline: true);
+                Certificates.PrepareForTls(newest, identity.TlsKey), null, offline: true);
         }
     }
 }

@@ -15,4 +15,7 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
 
     /// <summary>Null if the job has not read a patient yet.</summary>
     public StudyEvent.JobBegun? Begun { get; init; }
+
+    /// <summary>Whether the job was done before the backup that this book comes from.</summary>
+    public bool IsInBackup { get; init; }
 }

@@ -15,6 +15,9 @@ public sealed record SiteFacts(HospitalId Hospital, Roster Roster, WithoutNoise 
     /// <summary>That of the open ledger; null if the hospital has none.</summary>
     public Population? Population { get; init; }
 
+    /// <summary>The ledger's last reconciliation; -1 if there is none, or no open ledger.</summary>
+    public long LedgerReconciledAt { get; init; } = -1;
+
     /// <summary>The most patients for whom the policy's public number keeps noise sound.</summary>
     public long MostPatients { get; init; } = long.MaxValue;
 }

@@ -16,6 +16,9 @@ public sealed record StudyBook
     /// <summary>Null if the hospital has never had a ledger.</summary>
     public StudyEvent.PopulationRecorded? Population { get; private init; }
 
+    /// <summary>The last restore from a backup; null if there was none.</summary>
+    public StudyEvent.Restored? Restore { get; private init; }
+
     /// <summary>In the order of their arrival.</summary>
     public IEnumerable<StudyEntry> Studies => ByName.Values.OrderBy(study => study.ReceivedAt);
 
@@ -36,6 +39,18 @@ public sealed record StudyBook
 
     public StudyEntry GetStudy(JobEntry job) => FindStudy(job.Signed.Study)!;
 
+    /// <summary>FA-8404 if nobody has reconciled the ledger since a restore; else null.</summary>
+    /// <param name="reconciledAt">As <see cref="Privacy.PrivacyLedger.ReconciledAt"/>; -1 without a ledger.</param>
+    public Fault? FindUnreconciled(long reconciledAt)
+    {
+        if (Restore?.LedgerRecord is not { } record || reconciledAt > record)
+            return null;
+        return new Fault(FaultNumber.LedgerNotReconciled,
+            "This hospital was restored from a backup. It releases nothing until its privacy ledger is reconciled.",
+            "node.hospital.privacy.ledger",
+            $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/backup.md.");
+    }
+
     /// <exception cref="InvalidOperationException">The book cannot follow this event.</exception>
     public StudyBook Apply(StudyEvent @event) => @event switch
     {
@@ -53,9 +68,17 @@ public sealed record StudyBook
             Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
         StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job => Replace(job, job with { Begun = e }),
+        // The ledger of other patients owes nothing to a backup.
+        StudyEvent.PopulationRecorded e when Restore is not null && e.Officer.Length > 0 =>
+            this with { Population = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
         StudyEvent.PopulationRecorded e => this with { Population = e },
+        StudyEvent.Restored e =>
+            Studies.Aggregate(this with { Restore = e }, (book, study) => book.Put(study.Restore(e))),
         _ => throw new InvalidOperationException($"The book of studies cannot follow a {@event.GetType().Name}."),
     };
+
+    private long? KeepDebt(StudyEvent.PopulationRecorded recorded) =>
+        recorded.Population == Population?.Population ? Restore!.LedgerRecord : null;
 
     private StudyBook Put(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
 

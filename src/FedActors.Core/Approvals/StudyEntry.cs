@@ -18,6 +18,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
     /// <summary>The snapshots that are not deleted yet. Jobs use only that of <see cref="Approval"/>.</summary>
     public ImmutableHashSet<Digest> Snapshots { get; init; } = [];
 
+    /// <summary>Whether a backup has brought the study back. Nobody here knows which of its jobs have run since.
+    /// </summary>
+    public bool IsRestored { get; private init; }
+
     /// <summary>Null unless the last decision is an approval.</summary>
     public StudyEvent.StudyApproved? Approval => Decisions.LastOrDefault() as StudyEvent.StudyApproved;
 
@@ -30,6 +34,21 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
         if (Plan.HasEnded(now))
             return Verdict.Ended;
         return Approval is null ? Verdict.Pending : Verdict.Approved;
+    }
+
+    /// <summary>Whether the job waits for the officer only because the study is restored.</summary>
+    public bool NeedsNewApproval(JobEntry job) => IsRestored && job is { Decision: null, IsInBackup: false };
+
+    /// <summary>The study without its approvals. Refusals stay.</summary>
+    internal StudyEntry Restore(StudyEvent.Restored restore)
+    {
+        var jobs = Jobs.ConvertAll(job => job with
+        {
+            Decision = job.Decision is { IsApproved: false } ? job.Decision : null,
+            IsInBackup = restore.FinishedJobs.Contains(job.Name),
+        });
+        var decisions = Approval is null ? Decisions : Decisions.Add(restore);
+        return this with { IsRestored = true, Jobs = jobs, Decisions = decisions };
     }
 
     /// <summary>The snapshots that no job may use any more.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
@@ -53,5 +54,14 @@ public abstract record StudyEvent(DateTimeOffset At)
     /// <summary>From now on, jobs with noise are charged to this ledger.</summary>
     /// <param name="Officer">Empty for the hospital's first ledger, which needs no decision.</param>
     public sealed record PopulationRecorded(DateTimeOffset At, Population Population, string Officer, string Reason)
+        : StudyEvent(At);
+
+    /// <summary>The book comes from a backup. Later withdrawals, jobs and charges may be missing. So no earlier
+    /// approval counts any more.</summary>
+    /// <param name="BackupAt">When the backup was taken.</param>
+    /// <param name="LedgerRecord">The last record of the ledger at this moment; null if there is no ledger.</param>
+    /// <param name="FinishedJobs">The jobs whose result the backup has.</param>
+    public sealed record Restored(
+        DateTimeOffset At, DateTimeOffset BackupAt, long? LedgerRecord, ImmutableArray<string> FinishedJobs)
         : StudyEvent(At);
 }

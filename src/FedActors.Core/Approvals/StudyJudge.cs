@@ -86,6 +86,9 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return verdict switch
         {
             Verdict.Approved => new Answer(hash, verdict),
+            Verdict.Pending when study.WasApproved => new Answer(hash, verdict,
+                "This hospital was restored from a backup. Its data officer must approve the study again.",
+                FaultNumber.ApprovalPending),
             Verdict.Pending =>
                 new Answer(hash, verdict, "The study waits for the data officer.", FaultNumber.ApprovalPending),
             Verdict.Refused =>
@@ -107,6 +110,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (job.Begun is { } begun && begun.Snapshot != study.Approval!.Snapshot)
             return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with patients that the hospital has since "
                 + "replaced. A job of another name gets the new ones.");
+        if (JudgeRestore(job, study) is { } doubt)
+            return doubt;
         if (site.PolicyFault is not null)
             return Wait(
                 job, FaultNumber.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
@@ -119,6 +124,18 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         {
             return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
         }
+    }
+
+    private Answer? JudgeRestore(JobEntry job, StudyEntry study)
+    {
+        if (job.IsInBackup)
+            return Refuse(job, FaultNumber.JobRunsOnce, "The job is done. Give a new job another name.");
+        if (book.FindUnreconciled(site.LedgerReconciledAt) is { } unreconciled)
+            return Wait(job, unreconciled.Number, unreconciled.What);
+        if (study.NeedsNewApproval(job))
+            return Wait(job, FaultNumber.ApprovalPending,
+                "This hospital was restored from a backup, so each job of this study waits for the data officer.");
+        return null;
     }
 
     private Answer? JudgeNoise(JobEntry job, StudyEntry study)

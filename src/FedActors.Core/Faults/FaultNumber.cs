@@ -292,6 +292,12 @@ public enum FaultNumber
     WebhookFailed = 8303,
     PageUnknown = 8304,
 
+    BackupFailed = 8400,
+    BackupUnreadable = 8401,
+    RestoreRefused = 8402,
+    RestoreFailed = 8403,
+    LedgerNotReconciled = 8404,
+
     Unexpected = 9001,
 }
 
@@ -317,5 +323,6 @@ public static class FaultNumbers
             or FaultNumber.SignerUnknown or FaultNumber.NotInStudy or FaultNumber.JobBeyondStudy
             or FaultNumber.ApprovalPending or FaultNumber.ApprovalRefused or FaultNumber.StudyEnded
             or FaultNumber.StudyBudgetSpent or FaultNumber.JobRunsOnce or FaultNumber.PopulationChanged
+            or FaultNumber.LedgerNotReconciled
             or FaultNumber.UnitMismatch or FaultNumber.UpdateAgainstPolicy or FaultNumber.LedgerOfAnotherVersion;
 }

@@ -72,6 +72,7 @@ public sealed record HospitalSite(
         {
             PolicyFault = Privacy.PolicyFault,
             Population = Privacy.Ledger is { Ledger: var ledger } ? Population.Identify(ledger) : null,
+            LedgerReconciledAt = Privacy.Ledger?.Ledger.ReconciledAt ?? -1,
             MostPatients = HospitalPolicy.MostPatientsPerNominal * Privacy.Policy.NominalPatients,
         };
     }

@@ -19,11 +19,14 @@ public enum ReleaseKind
 
     /// <summary>The hospital deleted a snapshot.</summary>
     Deletion = 3,
+
+    /// <summary>The record comes from a backup, so entries may be missing before this one.</summary>
+    Gap = 4,
 }
 
 /// <summary>One entry of a hospital's release record. It holds no value of a patient. A part that does not apply is
 /// null.</summary>
-/// <param name="Person">Who signed the job, or who deleted the snapshot.</param>
+/// <param name="Person">Who signed the job, who deleted the snapshot, or who restored the node.</param>
 /// <param name="Job">The job's name within its study. Empty for a deletion.</param>
 /// <param name="Snapshot">The SHA-256 of the study's rows.</param>
 public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study, string Job, string Snapshot)
@@ -93,6 +96,15 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <param name="officer">Empty if the node deleted the snapshot by itself.</param>
     public static ReleaseEntry DescribeDeletion(string study, Digest snapshot, string reason, string officer) =>
         new(ReleaseKind.Deletion, officer, study, Job: "", $"{snapshot}") { Note = reason };
+
+    /// <summary>The entry that follows those of a backup.</summary>
+    public static ReleaseEntry DescribeGap(DateTimeOffset backupAt, string person) =>
+        new(ReleaseKind.Gap, person, Study: "", Job: "", Snapshot: "")
+        {
+            Note = string.Create(CultureInfo.InvariantCulture,
+                $"The node was restored from its backup of {backupAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. ")
+                + "What left the hospital after that backup is missing in this record.",
+        };
 
     // The hub's name of a job begins with the name of its study.
     private static ReleaseEntry Begin(ReleaseKind kind, string job, Permit? permit)

@@ -353,6 +353,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
         {
             Patience = hub.Hospitals.Patience,
             Studies = [.. State.Studies],
+            Ledgers = State.Witness,
         };
     }
 

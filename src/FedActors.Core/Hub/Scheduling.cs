@@ -90,6 +90,9 @@ public static class Scheduling
 
         /// <summary>In the order of their proposal.</summary>
         public ImmutableArray<SignedStudy> Studies { get; init; } = [];
+
+        /// <summary>The newest heads that the hub has seen of the hospitals' privacy ledgers.</summary>
+        public Privacy.LedgerWitness Ledgers { get; init; } = Privacy.LedgerWitness.Empty;
     }
 
     /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,

@@ -133,6 +133,8 @@ public sealed class Node : IAsyncDisposable
 
     private void AddServices(IServiceCollection services)
     {
+        // This does nothing unless Windows has started the program as a service.
+        services.AddWindowsService(service => service.ServiceName = "fedactors-node");
         services.AddSingleton(provider => MemberIdentity.Open(_plan, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
         services.AddHealthChecks().AddCheck<DiskCheck>("disk").AddCheck<MembershipCheck>("membership");

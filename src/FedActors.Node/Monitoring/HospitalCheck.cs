@@ -31,6 +31,8 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         if (hospital.Privacy?.Ledger is { Ledger: var ledger }
             && book.Population?.Population.FindChange(ledger) is { } change)
             faults.Add(change);
+        if (book.FindUnreconciled(hospital.Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
+            faults.Add(unreconciled);
         if (hospital.Privacy?.PolicyFault is { } faulty)
             faults.Add(faulty);
         if ((hospital.Privacy?.Unavailable ?? hospital.Privacy?.Ledger?.Refusal) is { } refusal)

@@ -4,7 +4,7 @@ using FedActors.Officer;
 
 namespace FedActors.Monitoring;
 
-/// <summary>The studies and the unplanned jobs that wait for a hospital's data officer.</summary>
+/// <summary>The studies and the jobs that wait for a hospital's data officer.</summary>
 internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INeeds
 {
     private const string Study = "study-approval";
@@ -28,6 +28,6 @@ internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INee
                 $"Study {name} of {review.Study.Signed.Author} waits for the data officer. {advice}");
         foreach (var job in review.Waiting)
             yield return new Need(Job, job.Name, job.ReceivedAt,
-                $"The unplanned job {job.Name} of {job.Signed.Author} waits for the data officer. {advice}");
+                $"The job {job.Name} of {job.Signed.Author} waits for the data officer. {advice}");
     }
 }

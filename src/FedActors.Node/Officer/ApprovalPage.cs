@@ -145,9 +145,10 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return "No row leaves. For each job, the node sends sums over its patients, and records each one first.";
         foreach (var job in review.Planned)
         {
-            var hasBegun = review.Study.Jobs.Exists(known => known.Name == job.Plan.Name && known.Begun is not null
+            var arrived = review.Study.Jobs.Find(known => known.Name == job.Plan.Name
                 && review.Reader.IsPlanned(review.Study.Signed, review.Read(known)));
-            foreach (var paragraph in DescribeJob(job, hasBegun ? "planned, has begun" : "planned"))
+            var stage = arrived is null ? "planned" : $"planned, {DescribeStage(review, arrived)}";
+            foreach (var paragraph in DescribeJob(job, stage))
                 yield return paragraph;
         }
         foreach (var job in review.Amendments)
@@ -156,7 +157,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
                 $"not planned, by {job.Signed.Author}, {DescribeStage(review, job)}"))
                 yield return paragraph;
         }
-        var allowed = review.Study.Approval?.UnplannedJobs ?? 0;
+        var allowed = review.Study.IsRestored ? 0 : review.Study.Approval?.UnplannedJobs ?? 0;
         yield return allowed == 0
             ? "Any other job without noise waits for your decision."
             : $"You have allowed {allowed} other jobs without noise. Further ones wait for your decision, "
@@ -166,9 +167,9 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     private static string DescribeStage(StudyReview review, JobEntry job) => job switch
     {
         { Decision.IsApproved: false } => $"refused by {job.Decision.Officer}",
+        _ when review.IsWaiting(job) => "WAITS FOR YOUR DECISION",
         { Begun: not null } => "has begun",
         { Decision.IsApproved: true } => $"approved by {job.Decision.Officer}",
-        _ when review.IsWaiting(job) => "WAITS FOR YOUR DECISION",
         _ => "has not begun",
     };
 
@@ -274,6 +275,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     {
         StudyEvent.StudyApproved e => $"{e.At:u}: {e.Officer} approved it, with {e.Patients:#,0} patients and "
             + $"{e.UnplannedJobs} unplanned jobs. {e.Warnings}",
+        StudyEvent.Restored e => $"{e.At:u}: The node was restored from its backup of {e.BackupAt:u}.",
         StudyEvent.JobDecided e =>
             $"{e.At:u}: {e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
         StudyEvent.StudyRefused e when study.Decisions.IndexOf(e) > 0 => $"{e.At:u}: {e.Officer} withdrew. {e.Reason}",

@@ -161,6 +161,7 @@ public sealed class DataOfficer
         {
             Verdict.Approved => "The study has a newer snapshot.",
             Verdict.Ended => "The study has ended.",
+            Verdict.Pending => "The node was restored from a backup, which holds no snapshots.",
             _ => "The hospital has left the study.",
         };
         new ReleaseFile(_node.Data, _clock).RecordDeletion(study.Plan.Name, snapshot, reason, _officer);

@@ -20,6 +20,7 @@ public sealed class ReleaseListing(string? study, string? job)
     private readonly List<ReleaseLine> _entries = [];
     private readonly OrderedDictionary<string, JobTotal> _jobs = [];
     private readonly List<ReleaseLine> _deletions = [];
+    private readonly List<ReleaseLine> _gaps = [];
     private ReleaseHead _head;
     private DateTimeOffset? _begun;
     private long? _knownNumber;
@@ -35,6 +36,9 @@ public sealed class ReleaseListing(string? study, string? job)
 
     /// <summary>One sentence for each deleted snapshot.</summary>
     public IEnumerable<string> Deletions => _deletions.Select(DescribeDeletion);
+
+    /// <summary>A warning for each restore from a backup. A gap concerns every study and job.</summary>
+    public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {WriteTime(line.Time)}. {line.Entry.Note}");
 
     public ReleaseHead Head => _head;
 
@@ -54,6 +58,7 @@ public sealed class ReleaseListing(string? study, string? job)
         Total = _head.Entries,
         Link = $"{_head.Link}",
         Noted = _knownNumber,
+        Gaps,
         Entries = _entries.Select(line => new
         {
             line.Number,
@@ -104,16 +109,17 @@ public sealed class ReleaseListing(string? study, string? job)
                 output.WriteLine(PeerText.Safe($"  {name,-10}  {text}"));
             output.WriteLine();
         }
-        foreach (var line in Deletions)
+        foreach (var line in Deletions.Concat(Gaps))
             output.WriteLine(PeerText.Safe(line));
         if (_begun is not { } begun)
         {
             output.WriteLine("The release record has no entry.");
             return;
         }
-        if (_jobs.Count == 0 && _deletions.Count == 0)
+        if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry has this study and job.");
-        output.WriteLine($"The record is intact. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
+        var state = _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
+        output.WriteLine($"The record is {state}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
         if (_knownNumber is { } number)
             output.WriteLine($"The given link matches: the record is unchanged up to entry {number:#,0}.");
         output.WriteLine($"Link {_head.Link}");
@@ -128,12 +134,16 @@ public sealed class ReleaseListing(string? study, string? job)
             _knownNumber = line.Number;
         var entry = line.Entry;
         var fullName = $"{entry.Study}.{entry.Job}";
-        if (study is not null && study != entry.Study)
-            return;
-        if (job is not null && job != entry.Job && job != fullName)
+        var isWanted = (study is null || study == entry.Study) && (job is null || job == entry.Job || job == fullName);
+        if (!isWanted && entry.Kind != ReleaseKind.Gap)
             return;
         if (KeepsEntries)
             _entries.Add(line);
+        if (entry.Kind == ReleaseKind.Gap)
+        {
+            _gaps.Add(line);
+            return;
+        }
         if (entry.Kind == ReleaseKind.Deletion)
         {
             _deletions.Add(line);

@@ -36,14 +36,16 @@ public sealed record SnapshotCandidate(
         var all = DatasetRows.Read(dataset.Source, dictionary);
         var optOuts = OptOutList.Read(node);
         var rows = all.LeaveOut(optOuts.Ids);
-        var snapshot = Snapshot.Take(plan, rows, HospitalPatients.ReadKey(node));
+        var key = HospitalPatients.ReadKey(node);
+        var snapshot = Snapshot.Take(plan, rows, key);
         // Checks the names of all files now, so that no job's refusal depends on the patients that it selects.
         var everybody = snapshot.HoldOut(share: 0);
         _ = new PatientFolder(everybody.Train, everybody.Test, rows.Source);
         // Two studies that both wait must warn of each other.
         var others = book.Studies.Where(other =>
             other.Plan.Dataset == plan.Dataset && (other.Decisions.IsEmpty || ListUsed(other).Any()));
-        var differences = book.Studies.SelectMany(other => CompareSnapshots(snapshot, other, store));
+        var differences = book.Studies.SelectMany(other => CompareSnapshots(
+            snapshot, other, store, hashToday: () => SnapshotStore.ComputeHash(Snapshot.Take(other.Plan, rows, key))));
         return new SnapshotCandidate(snapshot, optOuts, CountIds(all) - CountIds(rows),
             [.. differences, .. NoticeLoss(snapshot, study)],
             [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()]);
@@ -91,7 +93,9 @@ public sealed record SnapshotCandidate(
         return read.Union(study.Snapshots);
     }
 
-    private static IEnumerable<string> CompareSnapshots(Snapshot snapshot, StudyEntry other, SnapshotStore store)
+    // hashToday names the snapshot that the other study would get from today's rows.
+    private static IEnumerable<string> CompareSnapshots(
+        Snapshot snapshot, StudyEntry other, SnapshotStore store, Func<Digest> hashToday)
     {
         foreach (var hash in ListUsed(other))
         {
@@ -100,7 +104,10 @@ public sealed record SnapshotCandidate(
             var earlier = $"the snapshot of study {other.Plan.Name} from {taken:yyyy-MM-dd}";
             if (store.FindMarks(hash) is not { } marks)
             {
-                yield return $"Today's patients cannot be compared with {earlier}, because a file is missing.";
+                // No backup holds marks. But the same rows have the same hash.
+                if (hashToday() != hash)
+                    yield return $"Today's patients may differ from {earlier}. They cannot be compared, because a "
+                        + "file is missing, as after a restore. If only a few differ, two results can reveal them.";
                 continue;
             }
             var moved = snapshot.Marks!.CountJoinedOrLeft(marks);

@@ -35,11 +35,17 @@ public sealed record StudyReview(
     /// <summary>The jobs that have arrived, and that the study has not planned.</summary>
     public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !Reader.IsPlanned(Study.Signed, Read(job)));
 
-    /// <summary>The amendments that wait for the officer.</summary>
+    /// <summary>The jobs that wait for the officer.</summary>
     public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
 
-    public bool IsWaiting(JobEntry job) => Verdict == Verdict.Approved
-        && new Amendment(Reader, Study, job).NeedsDecision && !Reader.IsPlanned(Study.Signed, Read(job));
+    public bool IsWaiting(JobEntry job)
+    {
+        if (Verdict != Verdict.Approved || job.IsInBackup)
+            return false;
+        if (Study.NeedsNewApproval(job))
+            return job.Begun is null || job.Begun.Snapshot == Study.Approval!.Snapshot;
+        return new Amendment(Reader, Study, job).NeedsDecision && !Reader.IsPlanned(Study.Signed, Read(job));
+    }
 
     /// <summary>Changes with each decision and each warning.
     /// An approval counts only for the stamp that its officer saw.
@@ -76,6 +82,8 @@ public sealed record StudyReview(
     {
         var warnings = Obstacles.Select(fault => $"The study cannot be approved now. {fault}").ToList();
         warnings.AddRange(Candidate?.Warnings ?? []);
+        if (Book.Restore is { } restore)
+            warnings.AddRange(CheckRestore(restore));
         if (Verdict == Verdict.Approved)
             warnings.AddRange(CheckSnapshot(Study.Approval!));
         try
@@ -94,6 +102,21 @@ public sealed record StudyReview(
             warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {e.Faults[0]}");
         }
         return warnings;
+    }
+
+    private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)
+    {
+        var gap = $"between {restore.BackupAt:u} and {restore.At:u}";
+        // A study from the gap arrives again, and looks new.
+        if (Verdict == Verdict.Pending)
+            yield return $"This node was restored from a backup, and has forgotten everything {gap}. Check in your own "
+                + "files that the hospital has not refused or left this study, or run its jobs, in that time. Check "
+                + "that the policy and the list of opt-outs are current.";
+        if (Study.IsRestored)
+            yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
+                + "again on other patients reveals the difference. A new study needs only one approval.";
+        if (Book.FindUnreconciled(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
+            yield return $"{unreconciled}";
     }
 
     private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)

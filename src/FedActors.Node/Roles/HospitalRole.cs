@@ -102,6 +102,8 @@ internal sealed class HospitalRole : IRole
             _log.Error("{Fault}", damage);
         if (_hospital.Privacy is { } files)
             _policy = new PolicyWatch(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
+        if (Book.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
+            _log.Error("{Fault}", unreconciled);
         var models = new ModelCaches();
         var agent = StartAgent(system, models);
         var connection = Connect(system, agent, models);

@@ -8,8 +8,7 @@ namespace FedActors.Simulation.Rehearsals;
 public sealed record NodeLaunch(string Name, string NodeFile)
 {
     /// <summary>The program and its first arguments. Default: the <c>fedactors-node</c> beside this program.</summary>
-    public ImmutableArray<string> Command { get; init; } =
-        [DotnetRuntime.Program, Path.Combine(AppContext.BaseDirectory, "fedactors-node.dll")];
+    public ImmutableArray<string> Command { get; init; } = DotnetRuntime.LocateNeighbour("fedactors-node");
 
     /// <summary>Environment variables in addition to those of this process.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;

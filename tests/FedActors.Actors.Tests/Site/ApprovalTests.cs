@@ -241,14 +241,59 @@ public sealed class ApprovalTests : IDisposable
     [TestCase("formula = \"x ~ 1\"", Verdict.Approved)]
     [TestCase("formula = \"x ~ 1\", by-hospital = on", Verdict.Pending)]
     [TestCase("formula = \"I(x / 10) ~ 1\"", Verdict.Pending)]
-    [TestCase("formula = \"x ~ 1\", patients-per-coefficient = 1", Verdict.Refused)]
-    public void An_allowance_covers_only_a_plain_regression_within_the_policy(string keys, Verdict verdict)
+    public void An_allowance_covers_no_arithmetic_and_no_figures_of_single_hospitals(string keys, Verdict verdict)
     {
         Approve(unplannedJobs: 1);
 
-        var offer = Submit("other", $"analysis = regression, family = gaussian, {keys}");
+        var offer = SubmitText($$"""
+            job { name = other, analysis = regression, family = gaussian, {{keys}}
+              dataset = ward, {{SmallFederation.Dictionary}} }
+            """);
 
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict), Judge.Judge(offer).ToString());
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
+    }
+
+    [Test]
+    public void After_a_restore_a_job_needs_the_ledger_the_study_and_its_own_approval()
+    {
+        Approve(unplannedJobs: 5);
+        var done = Submit("done", Describe);
+        var begun = Submit("begun", Describe);
+        Begin(done);
+        Begin(begun);
+        Decide("begun");
+        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
+        RoundProtocol.RoundOffered[] offers = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(FaultNumber.ApprovalPending));
+
+        Approve(unplannedJobs: 5);
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(FaultNumber.ApprovalPending));
+
+        foreach (var job in (string[])["done", "begun", "planned", "unplanned"])
+            Decide(job);
+        Assert.That(ListNumbers(reconciledAt: 7), Is.All.EqualTo(FaultNumber.LedgerNotReconciled));
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.Null);
+        Assert.That(Judge.Judge(done).Number, Is.EqualTo(FaultNumber.JobRunsOnce));
+
+        void Decide(string job) =>
+            _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
+
+        IEnumerable<FaultNumber?> ListNumbers(long reconciledAt)
+        {
+            var facts = Site.GatherFacts() with { LedgerReconciledAt = reconciledAt };
+            return offers.Select(offer => new StudyJudge(_reader, _book.Read(), facts).Judge(offer).Number);
+        }
+    }
+
+    [Test]
+    public void A_withdrawal_survives_a_restore()
+    {
+        Approve();
+        _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "No."));
+
+        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
+
+        Assert.That(Judge.Judge(_study.Hash).Verdict, Is.EqualTo(Verdict.Withdrawn));
     }
 
     [Test]
@@ -290,9 +335,10 @@ public sealed class ApprovalTests : IDisposable
     }
 
     // Relays a job of the study's researcher, and returns the offer of an honest hub.
-    private RoundProtocol.RoundOffered Submit(string name, string keys)
+    private RoundProtocol.RoundOffered Submit(string name, string keys) => SubmitText(Write(name, keys));
+
+    private RoundProtocol.RoundOffered SubmitText(string text)
     {
-        var text = Write(name, keys);
         Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, text, "rita", _keys["rita"]))), Is.Null);
         return Offer(text);
     }

@@ -127,10 +127,10 @@ public sealed class ProcessFederation(
     }
 
     /// <summary>
-    /// Starts all nodes of a clustered hub and all hospitals, waits until each hub node is up, and submits the job. The
-    /// hub nodes start one at a time, because handshakes take seconds while six processes compile their code at once.
+    /// Starts all nodes of a clustered hub and all hospitals, and waits until each hub node is up. The hub nodes start
+    /// one at a time, because handshakes take seconds while six processes compile their code at once.
     /// </summary>
-    public async Task StartAllAsync()
+    public async Task StartNodesAsync()
     {
         foreach (var node in Nodes)
         {
@@ -140,6 +140,12 @@ public sealed class ProcessFederation(
         }
         foreach (var hub in Hubs)
             await WhoSaysAsync(IsUp, hub);
+    }
+
+    /// <summary>As <see cref="StartNodesAsync"/>, and then submits the job.</summary>
+    public async Task StartAllAsync()
+    {
+        await StartNodesAsync();
         await SubmitAsync();
     }
 
@@ -159,6 +165,15 @@ public sealed class ProcessFederation(
 
     /// <summary>The node's log since its last start.</summary>
     public string HeardOf(string node) => string.Join('\n', Running[node].Lines);
+
+    /// <summary>Starts each node again that has ended, as systemd would. Returns their number.</summary>
+    public int RestartEnded()
+    {
+        var ended = Nodes.Where(node => Running[node].Ended.IsCompleted).ToList();
+        foreach (var node in ended)
+            Start(node);
+        return ended.Count;
+    }
 
     /// <summary>Sends a signal to the node: KILL, STOP, CONT or TERM.</summary>
     public void Signal(string node, string signal)

@@ -304,8 +304,9 @@ public static partial class OperatorPalette
     private static async Task<OperatorReply> PrivacyAsync(
         OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
     {
-        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Plan is not null).ToArray();
-        return ListOf("jobs",
+        var view = await hub.ViewAsync(cancel);
+        var jobs = view.Jobs.Where(job => job.Plan is not null).ToArray();
+        var reply = ListOf("jobs",
             jobs.Select(job => new JsonObject
             {
                 ["job"] = job.Job.Name,
@@ -318,6 +319,7 @@ public static partial class OperatorPalette
                 ? "There is no job."
                 : TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], jobs.Select(Row))
                     + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.");
+        return LedgerHeads.AddTo(reply, view.Ledgers.ListAll());
 
         static string[] Row(Scheduling.JobView job) =>
         [

@@ -1,0 +1,81 @@
+"""notices.py PROGRAMS SBOM OUT: writes the licence notices and the parts list of one published folder.
+
+The folder's own list of libraries decides what is a part. SBOM is the output of the tool CycloneDX. That tool omits the
+.NET runtime, and lists packages of which nothing is shipped.
+"""
+
+import json
+import os
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+PACKAGES = Path(os.environ.get("NUGET_PACKAGES", Path.home() / ".nuget" / "packages"))
+TEXTS = Path(__file__).parent / "licences"
+NOTICES = ("license", "licence", "notice", "third-party", "thirdparty", "copying")
+
+
+class Part:
+    def __init__(self, library):
+        self.name, self.version = library.removeprefix("runtimepack.").split("/")
+        self.purl = f"pkg:nuget/{self.name}@{self.version}"
+        self.folder = PACKAGES / self.name.lower() / self.version.lower()
+        metadata = ElementTree.parse(self.folder / f"{self.name.lower()}.nuspec").getroot()[0]
+        fields = {field.tag.split("}")[-1]: field for field in metadata}
+        licence = fields.get("license")
+        self.licence = licence.text if licence is not None and licence.get("type") == "expression" else None
+        self.holder = fields.get("copyright", fields["authors"]).text
+        self.files = sorted(file for file in self.folder.iterdir() if file.name.lower().startswith(NOTICES))
+        # Some packages hold the code of others, or state no licence.
+        self.files += TEXTS.glob(f"{self.name}.txt")
+        if self.licence is None and not self.files:
+            sys.exit(f"{self.name} states no licence. Put its licence into {TEXTS / self.name}.txt.")
+
+    def list_texts(self):
+        named = [word.strip("()") for word in (self.licence or "").split() if word not in ("AND", "OR")]
+        files = [*(TEXTS / f"{name}.txt" for name in named), *self.files]
+        return [file.read_text(encoding="utf-8-sig", errors="replace").strip() for file in files]
+
+    def describe(self):
+        licence = {"expression": self.licence} if self.licence else {"license": {"name": "See THIRD-PARTY-NOTICES.txt"}}
+        names = {"bom-ref": self.purl, "purl": self.purl, "name": self.name, "version": self.version}
+        return {"type": "framework" if ".App.Runtime." in self.name else "library", **names, "licenses": [licence]}
+
+
+def list_parts(programs):
+    libraries = set()
+    for file in programs.glob("*.deps.json"):
+        listed = json.loads(file.read_text())["libraries"]
+        libraries |= {name for name, library in listed.items() if library["type"] != "project"}
+    return [Part(library) for library in sorted(libraries)]
+
+
+def write_notices(parts, file):
+    lines = ["FedActors is shipped with the following works of others. The numbers refer to the texts below.", ""]
+    numbers = {}
+    for part in parts:
+        own = sorted({numbers.setdefault(text, len(numbers) + 1) for text in part.list_texts()})
+        lines += [f"{part.name} {part.version}", f"    {part.holder}", f"    {part.licence or 'Its own licence'}: {own}"]
+    for text, number in numbers.items():
+        lines += ["", f"======== Text {number} ========", "", text]
+    file.write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+def write_parts_list(parts, sbom, file):
+    known = {component["purl"]: component for component in sbom["components"]}
+    sbom["components"] = [known.get(part.purl) or part.describe() for part in parts]
+    root = sbom["metadata"]["component"]["bom-ref"]
+    shipped = {root, *(component["bom-ref"] for component in sbom["components"])}
+    sbom["dependencies"] = [entry for entry in sbom["dependencies"] if entry["ref"] in shipped]
+    for entry in sbom["dependencies"]:
+        entry["dependsOn"] = [name for name in entry.get("dependsOn", []) if name in shipped]
+        if entry["ref"] == root:
+            entry["dependsOn"] += [part.purl for part in parts if part.purl not in known]
+    file.write_text(json.dumps(sbom, indent=2) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    programs_folder, sbom_file, out = map(Path, sys.argv[1:])
+    found = list_parts(programs_folder)
+    write_notices(found, out / "THIRD-PARTY-NOTICES.txt")
+    write_parts_list(found, json.loads(sbom_file.read_text(encoding="utf-8-sig")), out / "fedactors.cdx.json")

@@ -1,0 +1,179 @@
+using FedActors.Actors.Backups;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using Microsoft.Data.Sqlite;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>Backups of running nodes, and what a node does after a restore.</summary>
+public sealed class BackupTests : StudyFixture
+{
+    private const string Passphrase = "a long passphrase";
+    private const string Noise = "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }";
+
+    private string Backup => Office.PathOf("madrid", "saved.backup");
+
+    [Test]
+    public async Task A_hospital_that_lost_its_disk_releases_nothing_before_its_ledger_and_its_officer_allow_it()
+    {
+        await StartWithLedgersAsync();
+        Propose("unused", "analysis = describe");
+        ApproveEverywhere();
+        TakeBackup("paris");
+        Federation.WriteJob("noisy", Noise);
+        Research($"job run {In("noisy.conf")} --study trial --out {In("noisy")}");
+        var patients = File.ReadAllText(Office.PathOf("paris", "p.csv"));
+        await LoseAsync("paris", Office.PathOf("paris"));
+
+        var report = Restore("paris").Run(Backup, Passphrase);
+        Assert.That(Directory.GetFiles(Office.PathOf("paris"), "*", SearchOption.AllDirectories),
+            Has.None.Match(@"\.(rows|marks|csv)$"));
+        File.WriteAllText(Office.PathOf("paris", "p.csv"), patients);
+        await Federation.StartAsync(NodeOf("paris"));
+        Research($"job submit {In("unused.conf")} --study trial");
+        WaitForReason("must approve the study again");
+        Decide("paris", "approve trial");
+        WaitForReason("until its privacy ledger is reconciled");
+
+        await Federation.StopAsync("paris");
+        var heads = Ask($"privacy status --identity {Office.Enrol(Core.Identity.Role.Operator, "olga")}")["ledgers"]!;
+        var head = heads.AsArray().Single(ledger => $"{ledger!["hospital"]}" == "paris")!["head"];
+        Ask($"privacy reconcile --ledger {Federation.LedgerFile("paris")} --operator Ode --reason Fire. "
+            + $"--shared-up-to {report.LedgerRecord} --witness {head}");
+        await Federation.StartAsync(NodeOf("paris"));
+        WaitForReason("each job of this study waits");
+        Assert.That(CountReleases("paris"), Is.Zero);
+        Decide("paris", "approve trial --job unused");
+
+        Assert.That(Run(Office.Researcher, "job watch unused"), Is.EqualTo("0"));
+        Assert.That(Federation.LedgerOf("paris").Spent.Epsilon, Is.EqualTo(1).Within(1e-6));
+        var releases = Ask($"releases list --study trial --config {NodeOf("paris")}");
+        Assert.That($"{releases["entries"]![0]!["kind"]}", Is.EqualTo("gap"));
+    }
+
+    [Test]
+    public async Task A_restored_hub_has_its_studies_and_results()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        Research($"job run {In("table.conf")} --study trial --out {In("before")}");
+        TakeBackup("hub");
+        await LoseAsync("hub", Office.PathOf("hub", "state"), Office.PathOf("hub", "identity"));
+
+        Restore("hub").Run(Backup, Passphrase);
+        await Federation.StartHub("");
+
+        Research($"job export trial.table --out {In("after")}");
+        Assert.That(File.ReadAllText(In("after/result.json")), Is.EqualTo(File.ReadAllText(In("before/result.json"))));
+    }
+
+    [Test]
+    public async Task A_restore_replaces_nothing_unless_it_is_sound_and_wanted_and_never_a_newer_ledger()
+    {
+        await StartWithLedgersAsync();
+        Propose("noisy", Noise);
+        ApproveEverywhere();
+        TakeBackup("paris");
+        Research($"job run {In("noisy.conf")} --study trial --out {In("noisy")}");
+        File.WriteAllBytes(In("damaged"), File.ReadAllBytes(Backup)[..^1]);
+        Assert.That(Refuse(Restore("paris", replaces: true), Backup), Does.Contain("is running"));
+        await Federation.StopAsync("paris");
+        SqliteConnection.ClearAllPools();
+        var before = ListFiles("paris");
+
+        Assert.That(Refuse(Restore("paris", replaces: true), In("damaged")), Does.Contain("FA-8401"));
+        Assert.That(Refuse(Restore("paris"), Backup), Does.Contain("add --replace"));
+        Assert.That(Refuse(Restore("berlin", replaces: true), Backup), Does.Contain("another member"));
+        Assert.That(ListFiles("paris"), Is.EqualTo(before));
+
+        Restore("paris", replaces: true).Run(Backup, Passphrase);
+        Assert.That(Federation.LedgerOf("paris").Spent.Epsilon, Is.EqualTo(1).Within(1e-6));
+        var aside = Directory.GetDirectories(Office.PathOf("paris", "state"), "replaced-*").Single();
+        Assert.That(new ReleaseFile(aside, TimeProvider.System).Verify(_ => { }).Entries, Is.Positive);
+    }
+
+    [Test]
+    public async Task Other_patients_after_a_restore_need_the_officers_consent()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        Research($"job run {In("table.conf")} --study trial --out {In("table")}");
+        TakeBackup("paris");
+        await LoseAsync("paris", Office.PathOf("paris", "state"));
+        Restore("paris").Run(Backup, Passphrase);
+        var file = Office.PathOf("paris", "p.csv");
+        var patients = File.ReadAllLines(file);
+
+        File.WriteAllLines(file, patients[..^1]);
+        Assert.That(Run(null, $"study approve trial --config {NodeOf("paris")}"), Is.EqualTo("2 FA-8112"));
+        File.WriteAllLines(file, patients);
+        Decide("paris", "approve trial");
+    }
+
+    [Test]
+    [Category(Needs.Programs)]
+    [System.Runtime.Versioning.SupportedOSPlatform("linux")]
+    public async Task A_hub_on_PostgreSQL_is_restored_only_into_an_empty_database()
+    {
+        using var server = Postgres.Start();
+        server.CreateDatabase("first");
+        server.CreateDatabase("second");
+        await Federation.StartHub("", server.Section("first"));
+        foreach (var hospital in SmallFederation.Hospitals)
+            await Federation.StartHospital(hospital);
+        Research($"job run {await ProposeOpenlyAsync("one")} --study study --out {In("one")}");
+        TakeBackup("hub");
+        await Federation.StopAsync("hub");
+        Assert.That(Refuse(Restore("hub", replaces: true), Backup), Does.Contain("has tables"));
+        Federation.WriteHub("", server.Section("second"));
+
+        Restore("hub").Run(Backup, Passphrase);
+        await Federation.StartHub("", server.Section("second"));
+
+        Research($"job export study.one --out {In("again")}");
+        Research($"job run {await ProposeOpenlyAsync("two")} --study study --out {In("two")}");
+        await Federation.StopAsync("hub");
+    }
+
+    private async Task<string> ProposeOpenlyAsync(string job)
+    {
+        await Federation.Study.ProposeAsync();
+        return Federation.WriteJob(job);
+    }
+
+    private async Task StartWithLedgersAsync()
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+            Federation.WritePolicy(hospital, "without-noise = any-hospitals");
+        await StartAsync(SmallFederation.PrivacySection);
+    }
+
+    private void TakeBackup(string site) =>
+        NodeBackup.Write(NodeFile.Read(NodeOf(site)), Backup, Passphrase, TimeProvider.System);
+
+    private async Task LoseAsync(string site, params string[] folders)
+    {
+        await Federation.StopAsync(site);
+        SqliteConnection.ClearAllPools();
+        foreach (var folder in folders)
+            Directory.Delete(folder, recursive: true);
+    }
+
+    private NodeRestore Restore(string site, bool replaces = false) =>
+        new(NodeOf(site), "operator", TimeProvider.System) { Replaces = replaces };
+
+    private static string Refuse(NodeRestore restore, string backup) =>
+        Assert.Throws<FaultException>(() => restore.Run(backup, Passphrase))!.Message;
+
+    private void WaitForReason(string reason) =>
+        Assert.That(() => $"{Research("job show unused")["reason"]}", Does.Contain(reason).After(60_000, 50));
+
+    private string[] ListFiles(string site) =>
+    [
+        .. Directory.GetFiles(Office.PathOf(site), "*", SearchOption.AllDirectories).Order()
+            .Select(file => $"{file} {Core.Identity.Digest.Of(File.ReadAllBytes(file))}"),
+    ];
+}
