@@ -37,7 +37,7 @@ public sealed class OwnAnalysisTests : ActorTest
         var file = Directory.GetFiles(Path.Combine(Checkout.Root, "tests"), "OlderThanMean.cs", SearchOption.AllDirectories);
         var source = File.ReadAllText(file.Single());
 
-        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "reading-the-code.md")),
+        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "architecture.md")),
             Does.Contain(source[source.IndexOf("///", StringComparison.Ordinal)..]));
     }
 

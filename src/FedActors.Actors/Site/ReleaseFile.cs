@@ -13,7 +13,7 @@ namespace FedActors.Actors.Site;
 //  Order:    write the line, flush it, write the head. After a crash, lines may follow the head. Whole ones count. A
 //            torn last line does not count, and the next writer removes it: its vector has not left.
 //  Limit:    whoever can write the folder can write both files anew. Only a link that is kept elsewhere reveals that.
-//            A signature would not help, because the node's key is on the same machine. See docs/releases.md.
+//            A signature would not help, because the node's key is on the same machine. See docs/results.md.
 
 /// <summary>The release record in a hospital's data folder. Any number of threads and processes may use it at once.
 /// </summary>

@@ -4,7 +4,7 @@
 //      times of a survival curve. If patients have several records, the second sum also counts patients. Then only
 //      means, deviations and quantiles are over records.
 //  Error:    see Histogram.cs.
-//  Privacy:  docs/data.md, "Statistics". Counts below the job's minimum are not shown.
+//  Privacy:  docs/disclosure.md, rule 5. Counts below the job's minimum are not shown.
 
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;

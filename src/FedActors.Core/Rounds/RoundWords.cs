@@ -57,7 +57,7 @@ public static class RoundWords
         DropReason.BudgetReserved => ("It keeps the rest of its privacy budget for another job that asked first.",
             "Nothing was charged. The next attempt shows whether the other job has used that budget."),
         DropReason.Ahead => ("It already took part in a later round.",
-            "The hub's database was restored from an older copy. See docs/operations.md, 'Put back from a copy'."),
+            "The hub's database was restored from an older copy. See docs/backup.md."),
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "No such reason."),
     };
 }
