@@ -42,7 +42,11 @@ internal sealed class AllCommands
         if (benchmarks.Count > 0)
             root.Add(Benchmark.Group(terminal, benchmarks, json));
         _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.");
+        Root = root;
     }
+
+    /// <summary>The tree of commands. A test generates <c>docs/commands.md</c> from it.</summary>
+    public RootCommand Root { get; }
 
     /// <inheritdoc cref="CommandShell.RunAsync"/>
     public Task<int> RunAsync(IReadOnlyList<string> args, CancellationToken cancellation = default) =>
