@@ -11,7 +11,9 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 PACKAGES = Path(os.environ.get("NUGET_PACKAGES", Path.home() / ".nuget" / "packages"))
-TEXTS = Path(__file__).parent / "licences"
+HERE = Path(__file__).resolve().parent
+# For packages that give only a link, or offer a choice.
+CHOSEN = {"Hyperion": "Apache-2.0", "CsvHelper": "Apache-2.0"}
 NOTICES = ("license", "licence", "notice", "third-party", "thirdparty", "copying")
 
 
@@ -23,17 +25,16 @@ class Part:
         metadata = ElementTree.parse(self.folder / f"{self.name.lower()}.nuspec").getroot()[0]
         fields = {field.tag.split("}")[-1]: field for field in metadata}
         licence = fields.get("license")
-        self.licence = licence.text if licence is not None and licence.get("type") == "expression" else None
+        is_named = licence is not None and licence.get("type") == "expression"
+        self.licence = CHOSEN.get(self.name, licence.text if is_named else None)
         self.holder = fields.get("copyright", fields["authors"]).text
         self.files = sorted(file for file in self.folder.iterdir() if file.name.lower().startswith(NOTICES))
-        # Some packages hold the code of others, or state no licence.
-        self.files += TEXTS.glob(f"{self.name}.txt")
         if self.licence is None and not self.files:
-            sys.exit(f"{self.name} states no licence. Put its licence into {TEXTS / self.name}.txt.")
+            sys.exit(f"{self.name} states no licence. Look it up, and add it to CHOSEN.")
 
     def list_texts(self):
-        named = [word.strip("()") for word in (self.licence or "").split() if word not in ("AND", "OR")]
-        files = [*(TEXTS / f"{name}.txt" for name in named), *self.files]
+        standard = HERE.parent / "LICENSE" if self.licence == "Apache-2.0" else HERE / "licences" / f"{self.licence}.txt"
+        files = [standard, *self.files] if self.licence else self.files
         return [file.read_text(encoding="utf-8-sig", errors="replace").strip() for file in files]
 
     def describe(self):
@@ -46,7 +47,7 @@ def list_parts(programs):
     libraries = set()
     for file in programs.glob("*.deps.json"):
         listed = json.loads(file.read_text())["libraries"]
-        libraries |= {name for name, library in listed.items() if library["type"] != "project"}
+        libraries |= {name for name, library in listed.items() if library["type"] in ("package", "runtimepack")}
     return [Part(library) for library in sorted(libraries)]
 
 

@@ -161,7 +161,7 @@ internal static class JoinCommand
                 Next, describe your dataset in {files.NodeFile}, and start the node. It waits for the admission.
                   {start}
                 The data officer must check the values marked CHECK in {files.Policy}.
-                Back up {files.Ledger}, its holdout key, and {folder.Location}.
+                Take backups regularly: fedactors backup --config {files.NodeFile}
                 """,
             _ => $"Name your key in each command: --identity {folder.Location}, or {HubOptions.IdentityVariable}.",
         };

@@ -2,6 +2,7 @@ using FedActors.Actors.Backups;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;
@@ -17,6 +18,7 @@ public sealed class BackupTests : StudyFixture
     [Test]
     public async Task A_hospital_that_lost_its_disk_releases_nothing_before_its_ledger_and_its_officer_allow_it()
     {
+        var olga = Office.Enrol(Role.Operator, "olga");
         await StartWithLedgersAsync();
         Propose("unused", "analysis = describe");
         ApproveEverywhere();
@@ -37,7 +39,7 @@ public sealed class BackupTests : StudyFixture
         WaitForReason("until its privacy ledger is reconciled");
 
         await Federation.StopAsync("paris");
-        var heads = Ask($"privacy status --identity {Office.Enrol(Core.Identity.Role.Operator, "olga")}")["ledgers"]!;
+        var heads = Ask($"privacy status --identity {olga}")["ledgers"]!;
         var head = heads.AsArray().Single(ledger => $"{ledger!["hospital"]}" == "paris")!["head"];
         Ask($"privacy reconcile --ledger {Federation.LedgerFile("paris")} --operator Ode --reason Fire. "
             + $"--shared-up-to {report.LedgerRecord} --witness {head}");
@@ -174,6 +176,6 @@ public sealed class BackupTests : StudyFixture
     private string[] ListFiles(string site) =>
     [
         .. Directory.GetFiles(Office.PathOf(site), "*", SearchOption.AllDirectories).Order()
-            .Select(file => $"{file} {Core.Identity.Digest.Of(File.ReadAllBytes(file))}"),
+            .Select(file => $"{file} {Digest.Of(File.ReadAllBytes(file))}"),
     ];
 }

@@ -60,7 +60,6 @@ public sealed class SiteFiles(string folder)
           identity = "{{identity}}"
           data = "state"
           hospital {
-            # Back up the ledger, and the holdout key beside it.
             privacy { policy = "{{PolicyName}}", ledger = "{{LedgerName}}" }
             # system: the proxy in HTTPS_PROXY, if there is one. A login needs proxy.user and proxy.password-file.
             proxy.address = "{{proxy?.GetLeftPart(UriPartial.Authority) ?? "system"}}"

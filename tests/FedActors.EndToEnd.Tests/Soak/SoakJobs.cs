@@ -6,6 +6,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
 using FedActors.Core.Studies;
 using FedActors.EndToEnd.Tests.Resilience;
 using FedActors.Officer;
@@ -18,7 +19,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
 {
     public static readonly string[] Hospitals = ["amsterdam", "berlin", "madrid", "milan", "paris"];
 
-    private const string Noisy = "noisy", Amended = "amended";
+    private const string Noisy = "noisy";
 
     private const string Model = "target = y, inputs.x { centre = 5, scale = 3 }";
 
@@ -28,7 +29,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
     private static readonly OrderedDictionary<string, string> Kinds = new()
     {
         ["table"] = "analysis = describe, inputs = [x], by = y",
-        [Amended] = "analysis = regression, family = binomial, formula = \"y ~ x + I(x^2)\"",
+        ["regression"] = "analysis = regression, family = binomial, formula = \"y ~ x + I(x^2)\"",
         [Noisy] = $"{Model}, patients = 500, training.rounds = 10, "
             + "privacy { mode = patient-local, epsilon = 0.05, delta = 1e-8 }",
         ["network"] = $"{Model}, model.kind = mlp, training.rounds = 30",
@@ -38,6 +39,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
     private readonly ConcurrentDictionary<string, string> _undisturbed = [];
     private readonly ConcurrentQueue<Outcome> _outcomes = [];
     private readonly ConcurrentQueue<Approval> _approvals = [];
+    private readonly string _auditor = federation.Office.Enrol(Role.Auditor, "auditor");
     private int _submitted;
     private long _charges;
 
@@ -94,7 +96,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
         }
         foreach (var loss in Hospitals.SelectMany(ListLostCharges))
             yield return loss;
-        if (Ask("audit", "verify", "--identity", federation.Office.Enrol(Core.Identity.Role.Auditor, "auditor")) is null)
+        if (Ask("audit", "verify", "--identity", _auditor) is null)
             yield return "The hub's journal does not verify.";
     }
 
@@ -163,8 +165,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
         foreach (var hospital in Hospitals.Where(hospital => !_approvals.Contains(new Approval(hospital, job))))
         {
             var officer = new DataOfficer(ReadNode(hospital), "officer", TimeProvider.System);
-            if (job.Contains(Amended, StringComparison.Ordinal)
-                && officer.Glance(federation.Study.Name).Waiting.Any(waiting => waiting.Name == job))
+            if (officer.Glance(federation.Study.Name).Waiting.Any(waiting => waiting.Name == job))
             {
                 officer.DecideJob(federation.Study.Name, job.Split('.')[1], isApproved: true, reason: "");
                 _approvals.Enqueue(new Approval(hospital, job));
