@@ -50,7 +50,7 @@ internal static class OperatorCommands
                     isJson ? reply.Document.ToJsonString(command.IsStream ? ResultJson.Compact : ResultJson.Indented)
                         : reply.Text);
                 exit = command.IsStream && $"{reply.Document["stage"]}" == "failed"
-                    ? OperatorPalette.ExitCodeOfFailure(reply.Document)
+                    ? JobCommands.ChooseExitCode(reply.Document)
                     : ExitCode.Done;
             }
         }

@@ -342,7 +342,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     }
 
     private FaultException JobFailure(string job, JsonNode end) => new(
-        OperatorPalette.ExitCodeOfFailure(end),
+        JobCommands.ChooseExitCode(end),
         new Fault(FaultNumber.JobFailed, $"Job '{job}' has {end["stage"]} at the hub: {end["reason"]}",
             _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
 

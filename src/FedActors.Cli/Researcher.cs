@@ -66,7 +66,7 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         {
             var end = await FollowAsync(job, cancel);
             return $"{end["stage"]}" == "done" ? job : throw new FaultException(
-                OperatorPalette.ExitCodeOfFailure(end), new Fault(FaultNumber.JobFailed,
+                JobCommands.ChooseExitCode(end), new Fault(FaultNumber.JobFailed,
                     $"Job '{job}' has {end["stage"]}: {end["reason"]}", "",
                     "Correct the cause, then run the command again. A changed job needs a new name."));
         }

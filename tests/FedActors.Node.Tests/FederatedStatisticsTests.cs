@@ -93,7 +93,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
     private static async Task<TrainedModel> ExportAsync(Node hub)
     {
-        var exported = await OperatorPalette.ExportModelAsync(AsResearcher(hub), "small", default);
+        var exported = await JobResults.ExportModelAsync(AsResearcher(hub), "small", default);
         return TrainedModel.Read(exported.Result, exported.Weights);
     }
 
@@ -160,7 +160,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         await StartHospitals();
         await hasCounted;
 
-        Assert.That(() => OperatorPalette.ExportModelAsync(AsResearcher(hub), "small", default),
+        Assert.That(() => JobResults.ExportModelAsync(AsResearcher(hub), "small", default),
             Throws.TypeOf<FaultException>().With.Message.StartsWith(FaultNumber.NothingCommitted.Code()));
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         // The store answers in order, so it has deleted the state by now.

@@ -102,7 +102,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         var asked = ForCaller(response.HttpContext);
         var action = new HubAction("model download", $"job={job}", [Role.Researcher], IsJournaled: true);
         var model = await CommandGuard.RunAsync(
-            asked, action, () => OperatorPalette.ExportModelAsync(asked, job, cancel));
+            asked, action, () => JobResults.ExportModelAsync(asked, job, cancel));
         var header = model.WriteHeader();
         var numbers = model.Weights.ParameterBytes();
         response.ContentType = "application/octet-stream";

@@ -240,7 +240,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [TestCase(true, ExitCode.Refused)]
     [TestCase(false, ExitCode.Failed)]
     public void The_exit_code_tells_whether_a_failed_job_was_refused(bool isRefused, ExitCode expected) =>
-        Assert.That(OperatorPalette.ExitCodeOfFailure(new JsonObject { ["refused"] = isRefused }), Is.EqualTo(expected));
+        Assert.That(JobCommands.ChooseExitCode(new JsonObject { ["refused"] = isRefused }), Is.EqualTo(expected));
 
     [Test]
     public async Task An_accepted_job_and_an_accepted_abort_survive_the_hub()

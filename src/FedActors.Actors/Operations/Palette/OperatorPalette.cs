@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
-using System.Globalization;
-using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>All operator commands of a hub.</summary>
-public static partial class OperatorPalette
+public static class OperatorPalette
 {
     private static readonly OperatorArgument Job =
         new("job", "NAME",
@@ -17,7 +15,7 @@ public static partial class OperatorPalette
     private static readonly OperatorArgument NameOfJob =
         new("name", "NAME", "The job's name. If two studies have it: STUDY.JOB.", ArgumentKind.Word, IsRequired: true);
 
-    private static readonly OperatorArgument NameOfHospital = NameOf("hospital");
+    private static readonly OperatorArgument NameOfHospital = NameArgument("hospital");
 
     private static readonly OperatorArgument Reason =
         new("reason", "TEXT", "The reason, which is written to the hub's journal.", ArgumentKind.Option);
@@ -33,46 +31,39 @@ public static partial class OperatorPalette
         Query<ListDatasets>("datasets", "list", "Lists the hospitals' datasets.",
             "datasets list", [], StudyCommands.ListDatasetsAsync).For(JobRoles),
         Query<ShowDataset>("datasets", "show", "Shows the dictionary of a dataset.",
-            "datasets show stroke", [NameOf("dataset")], StudyCommands.ShowDatasetAsync).For(JobRoles),
+            "datasets show stroke", [NameArgument("dataset")], StudyCommands.ShowDatasetAsync).For(JobRoles),
         Change<ProposeStudy>("study", "propose", "Signs a study, and sends it to the data officers of its hospitals.",
             "study propose study.conf", [], StudyCommands.ProposeAsync).For(Role.Researcher),
         Query<ListStudies>("study", "list", "Lists the studies, with each hospital's answer.",
             "study list", [], StudyCommands.ListAsync).For(Everybody),
         Query<ShowStudy>("study", "show", "Shows a study, each hospital's answer, and the study's jobs.",
-            "study show heparin", [NameOf("study")], StudyCommands.ShowAsync).For(Everybody),
+            "study show heparin", [NameArgument("study")], StudyCommands.ShowAsync).For(Everybody),
         Change<SubmitJob>("job", "submit",
             "Signs a job, and submits it. If the job has failed, submitting the same file again resumes it. Otherwise "
                 + "a second submission changes nothing.",
-            "job submit table-1.conf --study heparin", [], SubmitAsync).For(Role.Researcher),
+            "job submit table-1.conf --study heparin", [], JobCommands.SubmitAsync).For(Role.Researcher),
         Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
-            "job list", [], ListAsync).For(Everybody),
+            "job list", [], JobCommands.ListAsync).For(Everybody),
         Query<ShowJob>("job", "show", "Shows a job's stage, plan and committed rounds.",
-            "job show breast-tumour", [NameOfJob], ShowAsync).For(JobRoles),
+            "job show breast-tumour", [NameOfJob], JobCommands.ShowAsync).For(JobRoles),
         Watch<WatchJob>("job", "watch", "Shows a job's rounds live until the job ends.",
             "job watch breast-tumour", NameOfJob, request => request.Name).For(JobRoles),
         Change<AbortJob>("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
-            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], ChangingJob<AbortJob>(
-                request => request.Name, (request, job) => new Scheduling.Abort(job, ReasonOrDefault(request.Reason)),
-                job => $"Job '{job}' will end. If a round is open, the hub closes this round first.",
-                job => $"Job '{job}' has already ended or is about to end. Nothing was changed.")).For(JobRoles),
+            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], JobCommands.AbortAsync)
+            .For(JobRoles),
         Change<PauseJob>("job", "pause",
             "Pauses a job. Committed rounds are kept. The open round is discarded. Other jobs continue.",
-            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], ChangingJob<PauseJob>(
-                request => request.Name, (request, job) => new Scheduling.Pause(job, ReasonOrDefault(request.Reason)),
-                job => $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
-                job => $"Job '{job}' is already paused. Nothing was changed.")),
+            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], JobCommands.PauseAsync),
         Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed round.",
-            "job resume breast-tumour", [NameOfJob], ChangingJob<ResumeJob>(
-                request => request.Name, (_, job) => new Scheduling.Resume(job),
-                job => $"Job '{job}' is resumed.", job => $"Job '{job}' is not paused. Nothing was changed.")),
+            "job resume breast-tumour", [NameOfJob], JobCommands.ResumeAsync),
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
                 + "describes the newest committed model.",
             "job export breast-tumour",
             [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)],
-            ExportAsync).AsExport().For(Role.Researcher),
+            JobResults.ExportAsync).AsExport().For(Role.Researcher),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
-            "rounds list --job breast-tumour", [Job], RoundsAsync).For(Everybody),
+            "rounds list --job breast-tumour", [Job], RoundCommands.ListAsync).For(Everybody),
         Query<ShowGrid>(
             "rounds", "grid", "Shows which hospitals were in each of 40 rounds, and why the others were not.",
             "rounds grid --job breast-tumour",
@@ -82,8 +73,8 @@ public static partial class OperatorPalette
             "rounds watch", Job, request => request.Job).For(JobRoles),
         Query<ShowRound>("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",
             "rounds show 12",
-            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job], RoundAsync)
-            .For(JobRoles),
+            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job],
+            RoundCommands.ShowAsync).For(JobRoles),
         Query<ExplainRound>("rounds", "explain",
             "Explains a round: which hospitals took part, which dropped out, when and why, and what to do.",
             "rounds explain 12",
@@ -92,35 +83,29 @@ public static partial class OperatorPalette
                     "The number of the round. Default: the open round, else the last one.", ArgumentKind.Number),
                 Job,
                 new("last", "", "Show only the last failed attempt.", ArgumentKind.Switch),
-            ], ExplainAsync).For(JobRoles),
+            ], RoundCommands.ExplainAsync).For(JobRoles),
         Query<ListHospitals>("hospitals", "list",
             "Lists the federation's hospitals, their state, and when the hub last heard from each.",
-            "hospitals list", [], HospitalsAsync).For(Everybody),
+            "hospitals list", [], NodeCommands.ListHospitalsAsync).For(Everybody),
         Query<ShowHospital>("hospitals", "show", "Shows a hospital's state and its part in a job's rounds.",
-            "hospitals show berlin", [NameOfHospital, Job], HospitalAsync),
+            "hospitals show berlin", [NameOfHospital, Job], NodeCommands.ShowHospitalAsync),
         Change<SuspendHospital>("hospitals", "suspend", "Suspends a hospital: no round invites it until it is resumed.",
-            "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason], Asking<SuspendHospital>(
-                request => new Scheduling.Suspend(request.Name, ReasonOrDefault(request.Reason)),
-                hospital => $"'{hospital}' is suspended. No round will invite it.",
-                hospital => $"'{hospital}' is already suspended. Nothing was changed.")),
+            "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason], NodeCommands.SuspendAsync),
         Change<ResumeHospital>("hospitals", "resume", "Resumes a suspended hospital: rounds invite it again.",
-            "hospitals resume berlin", [NameOfHospital], Asking<ResumeHospital>(
-                request => new Scheduling.Suspend(request.Name, null),
-                hospital => $"'{hospital}' is resumed. The next round can invite it.",
-                hospital => $"'{hospital}' is not suspended. Nothing was changed.")),
+            "hospitals resume berlin", [NameOfHospital], NodeCommands.ResumeAsync),
         Query<ShowCluster>("cluster", "show", "Lists the hub's nodes, their roles, and the leading node.",
-            "cluster show", [], (hub, _, _) => Task.FromResult(Cluster(hub))),
+            "cluster show", [], NodeCommands.ShowClusterAsync),
         Query<ShowPrivacy>("privacy", "status",
             "Shows the privacy guarantee of each job. The amount that a hospital has spent is in the "
                 + "hospital's own ledger.",
-            "privacy status", [], PrivacyAsync),
+            "privacy status", [], JobCommands.PrivacyAsync),
         Query<VerifyAudit>("audit", "verify", "Checks the jobs' journals and newest models for changes.",
             "audit verify --job breast-tumour",
             [
                 Job with { Description = "The name of the job. Default: all jobs." },
                 new("link", "HASH", "Check that the journal still has a link that 'audit verify' printed earlier.",
                     ArgumentKind.Option),
-            ], AuditAsync).For(Role.Operator, Role.Auditor),
+            ], AuditCommands.VerifyAsync).For(Role.Operator, Role.Auditor),
         Query<ListTrail>("audit", "list", "Lists who did what at the hub: every change, export and refusal.",
             "audit list --since 2027-01-31 --identity auditor",
             [
@@ -147,7 +132,7 @@ public static partial class OperatorPalette
 
     private delegate Task<OperatorReply> Answer<in T>(OperatorHub hub, T request, CancellationToken cancel);
 
-    private static OperatorArgument NameOf(string thing) =>
+    private static OperatorArgument NameArgument(string thing) =>
         new("name", "NAME", $"The {thing}'s name.", ArgumentKind.Word, IsRequired: true);
 
     private static OperatorCommand<T> Query<T>(string group, string name, string description, string example,
@@ -161,13 +146,11 @@ public static partial class OperatorPalette
     private static OperatorCommand<T> Watch<T>(string group, string name, string description, string example,
         OperatorArgument argument, Func<T, string?> job) where T : OperatorRequest =>
         new(group, name, description, example, [argument],
-            (hub, request, cancel) => WatchAsync(hub, job(request), cancel))
+            (hub, request, cancel) => RoundCommands.WatchAsync(hub, job(request), cancel))
         { IsStream = true };
 
     private static async IAsyncEnumerable<OperatorReply> Once(Task<OperatorReply> reply)
     {
         yield return await reply;
     }
-
-    private static string Time(DateTimeOffset at) => at.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
 }

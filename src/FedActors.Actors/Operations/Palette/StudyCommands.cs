@@ -75,7 +75,7 @@ internal static class StudyCommands
         var plan = view.Study.Plan;
         var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Study == view.Study.Hash).ToList();
         var document = Describe(view);
-        document["jobs"] = new JsonArray([.. jobs.Select(job => OperatorPalette.Document(job, job.Job.Reason))]);
+        document["jobs"] = new JsonArray([.. jobs.Select(job => JobCommands.Document(job, job.Job.Reason))]);
         document["signed"] = JsonSerializer.SerializeToNode(view.Study, StudyJson.Options);
         var answers = plan.Hospitals.Select(hospital => (string[])
             [$"{hospital}", NameAnswer(view, hospital), ExplainAnswer(view, hospital)]);

@@ -4,22 +4,24 @@ using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using static FedActors.Actors.Operations.Palette.Replies;
 
 namespace FedActors.Actors.Operations.Palette;
 
-// The commands about hospitals and the nodes of the hub.
-public static partial class OperatorPalette
+/// <summary>The hub's commands about hospitals and about its own nodes.</summary>
+internal static class NodeCommands
 {
-    private static async Task<OperatorReply> HospitalsAsync(
+    public static async Task<OperatorReply> ListHospitalsAsync(
         OperatorHub hub, ListHospitals request, CancellationToken cancel)
     {
-        var (hospitals, now) = ((await hub.CurrentViewAsync(cancel)).Hospitals, hub.Clock.GetUtcNow());
+        var hospitals = (await hub.CurrentViewAsync(cancel)).Hospitals;
+        var now = hub.Clock.GetUtcNow();
         return ListOf("hospitals", hospitals.Select(Document),
             TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
                 [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version])));
     }
 
-    private static async Task<OperatorReply> HospitalAsync(
+    public static async Task<OperatorReply> ShowHospitalAsync(
         OperatorHub hub, ShowHospital request, CancellationToken cancel)
     {
         var view = await hub.CurrentViewAsync(cancel);
@@ -47,12 +49,43 @@ public static partial class OperatorPalette
             document["included"] = included;
             document["lost"] = new JsonObject(
                 lost.Select(reason => KeyValuePair.Create($"{reason.Key}", (JsonNode?)reason.Count())));
-            var choice = await NameChoiceAsync(hub, request.Job, job, cancel);
-            lines.Add($"{choice}Job {job.Job.Name}: included in {included} of {records.Committed.Length} committed rounds");
+            var choice = await RoundCommands.DescribeChoiceAsync(hub, request.Job, job, cancel);
+            lines.Add($"{choice}Job {job.Job.Name}: "
+                + $"included in {included} of {records.Committed.Length} committed rounds");
             lines.AddRange(lost.Select(reason => $"Dropped {reason.Count()} times: {reason.Key}. "
                 + RoundWords.Of(reason.Key).What));
         }
         return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    public static Task<OperatorReply> SuspendAsync(
+        OperatorHub hub, SuspendHospital request, CancellationToken cancel) =>
+        ChangeAsync(hub, new Scheduling.Suspend(request.Name, ReasonOrDefault(request.Reason)), "hospital",
+            changed: $"'{request.Name}' is suspended. No round will invite it.",
+            unchanged: $"'{request.Name}' is already suspended. Nothing was changed.", cancel);
+
+    public static Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeHospital request, CancellationToken cancel) =>
+        ChangeAsync(hub, new Scheduling.Suspend(request.Name, null), "hospital",
+            changed: $"'{request.Name}' is resumed. The next round can invite it.",
+            unchanged: $"'{request.Name}' is not suspended. Nothing was changed.", cancel);
+
+    public static Task<OperatorReply> ShowClusterAsync(OperatorHub hub, ShowCluster request, CancellationToken cancel)
+    {
+        var nodes = hub.Nodes();
+        var documents = nodes.Select(node => new JsonObject
+        {
+            ["address"] = node.Address,
+            ["roles"] = new JsonArray([.. node.Roles.Select(role => JsonValue.Create(role))]),
+            ["status"] = node.Status,
+            ["leads"] = node.IsLeader,
+            ["version"] = node.Version,
+        });
+        var rows = nodes.Select(node => (string[])
+            [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.IsLeader ? "leads" : ""]);
+        var text = nodes.IsEmpty
+            ? "This node has not joined the hub's other nodes yet. Its log shows why."
+            : TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
+        return Task.FromResult(ListOf("nodes", documents, text));
     }
 
     private static JsonObject Document(Scheduling.HospitalView one) => new()
@@ -64,24 +97,10 @@ public static partial class OperatorPalette
         ["version"] = one.Version,
     };
 
-    private static string State(Scheduling.HospitalView one) =>
-        one.Suspended is not null ? "suspended" : one.IsAttached ? "attached" : "away";
-
-    private static OperatorReply Cluster(OperatorHub hub)
+    private static string State(Scheduling.HospitalView one)
     {
-        var nodes = hub.Nodes();
-        return ListOf("nodes",
-            nodes.Select(node => new JsonObject
-            {
-                ["address"] = node.Address,
-                ["roles"] = new JsonArray([.. node.Roles.Select(role => JsonValue.Create(role))]),
-                ["status"] = node.Status,
-                ["leads"] = node.IsLeader,
-                ["version"] = node.Version,
-            }),
-            nodes.IsEmpty ? "This node has not joined the hub's other nodes yet. Its log shows why." :
-            TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], nodes.Select(node => (string[])
-                [node.Address, string.Join(", ", node.Roles), node.Status, node.Version,
-                    node.IsLeader ? "leads" : ""])));
+        if (one.Suspended is not null)
+            return "suspended";
+        return one.IsAttached ? "attached" : "away";
     }
 }

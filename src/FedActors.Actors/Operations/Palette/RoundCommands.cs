@@ -7,10 +7,10 @@ using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
 
-// The commands about rounds.
-public static partial class OperatorPalette
+/// <summary>The hub's commands about rounds.</summary>
+internal static class RoundCommands
 {
-    private static async Task<OperatorReply> RoundsAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
+    public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Job, cancel);
         var records = await hub.RecordsAsync(job.Job.Name, cancel);
@@ -24,19 +24,21 @@ public static partial class OperatorPalette
                 ["rounds"] = new JsonArray([.. records.Committed.Select(RoundReport.Document)]),
                 ["failedAttempts"] = new JsonArray([.. records.Failures.Select(RoundReport.Document)]),
             },
-            await NameChoiceAsync(hub, request.Job, job, cancel)
+            await DescribeChoiceAsync(hub, request.Job, job, cancel)
                 + TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row)));
     }
 
     // The first line of an answer, if the hub has chosen one of several jobs. Else empty.
-    private static async Task<string> NameChoiceAsync(
+    public static async Task<string> DescribeChoiceAsync(
         OperatorHub hub, string? asked, Scheduling.JobView chosen, CancellationToken cancel)
     {
         var count = asked is null ? (await hub.ViewAsync(cancel)).Jobs.Length : 1;
-        return count > 1 ? $"This is job {chosen.Job.Name}, one of {count} jobs. Choose another with --job NAME.\n" : "";
+        if (count <= 1)
+            return "";
+        return $"This is job {chosen.Job.Name}, one of {count} jobs. Choose another with --job NAME.\n";
     }
 
-    private static async Task<OperatorReply> RoundAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
+    public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Job, cancel);
         var committed = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
@@ -47,10 +49,10 @@ public static partial class OperatorPalette
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
         var shown = RoundReport.Show(committed[round - 1]);
-        return shown with { Text = await NameChoiceAsync(hub, request.Job, job, cancel) + shown.Text };
+        return shown with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + shown.Text };
     }
 
-    private static async Task<OperatorReply> ExplainAsync(
+    public static async Task<OperatorReply> ExplainAsync(
         OperatorHub hub, ExplainRound request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
@@ -70,15 +72,15 @@ public static partial class OperatorPalette
                     + $"{records.Committed.Length + 1}."));
         var explained = RoundReport.Explain(
             view, job, round, records, open, hub.Clock.GetUtcNow(), isLast: request.Last,
-            await WarningAsync(hub, job, records, cancel));
-        return explained with { Text = await NameChoiceAsync(hub, request.Job, job, cancel) + explained.Text };
+            await JobResults.FindWarningAsync(hub, job, records, cancel));
+        return explained with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + explained.Text };
     }
 
-    private static async IAsyncEnumerable<OperatorReply> WatchAsync(
+    public static async IAsyncEnumerable<OperatorReply> WatchAsync(
         OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
     {
         var job = await hub.JobAsync(name, cancel);
-        var choice = await NameChoiceAsync(hub, name, job, cancel);
+        var choice = await DescribeChoiceAsync(hub, name, job, cancel);
         await foreach (var reply in FollowAsync(hub, job, cancel))
         {
             yield return reply with { Text = choice + reply.Text };
@@ -89,7 +91,9 @@ public static partial class OperatorPalette
     private static async IAsyncEnumerable<OperatorReply> FollowAsync(
         OperatorHub hub, Scheduling.JobView job, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (committed, failures, told) = (0, 0, "");
+        var committed = 0;
+        var failures = 0;
+        var told = "";
         while (true)
         {
             job = await hub.JobAsync(job.Job.Name, cancel);
@@ -100,9 +104,10 @@ public static partial class OperatorPalette
                 yield return RoundReport.Line(records.Committed[committed]);
             if (job.Stage.IsOver())
             {
-                yield return new OperatorReply(Document(job, job.Job.Reason),
-                    $"Job {job.Job.Name}: {Word(job.Stage)}, {job.Job.Reason}"
-                        + (await WarningAsync(hub, job, records, cancel) is { } warning ? $"\n{warning}" : ""));
+                var text = $"Job {job.Job.Name}: {JobCommands.Word(job.Stage)}, {job.Job.Reason}";
+                if (await JobResults.FindWarningAsync(hub, job, records, cancel) is { } warning)
+                    text += $"\n{warning}";
+                yield return new OperatorReply(JobCommands.Document(job, job.Job.Reason), text);
                 yield break;
             }
             var now = RoundReport.Now(await hub.ViewAsync(cancel), job, await hub.RoundAsync(job, cancel),
@@ -110,7 +115,7 @@ public static partial class OperatorPalette
             if (now.Text != told)
                 yield return now;
             told = now.Text;
-            await Task.Delay(Rhythm, hub.Clock, cancel);
+            await Task.Delay(JobCommands.PollInterval, hub.Clock, cancel);
         }
     }
 }

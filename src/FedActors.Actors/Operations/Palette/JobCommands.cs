@@ -1,0 +1,223 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using static FedActors.Actors.Operations.Palette.Replies;
+
+namespace FedActors.Actors.Operations.Palette;
+
+/// <summary>The hub's commands that submit, show and change jobs.</summary>
+public static class JobCommands
+{
+    internal static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    internal static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
+    {
+        var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
+        var accepted = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Submit(signed, request.FilePath), cancel);
+        if (accepted is { WasNew: true, Notice: null })
+            await ThrowIfFailedAsync(hub, accepted.Job, cancel);
+        var document = new JsonObject
+        {
+            ["job"] = accepted.Job,
+            ["accepted"] = true,
+            ["new"] = accepted.WasNew,
+            ["notice"] = accepted.Notice,
+        };
+        if (!accepted.WasNew)
+            return new OperatorReply(document, $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
+        var notice = accepted.Notice is null ? "" : $" {accepted.Notice}";
+        return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
+    }
+
+    /// <summary>The exit code for a job that has failed: 2 if a policy or a privacy budget refused the job, else 1.
+    /// </summary>
+    /// <param name="job">The job's document, as 'job list' and 'job watch' print it.</param>
+    public static ExitCode ChooseExitCode(JsonNode job) =>
+        (bool?)job["refused"] == true ? ExitCode.Refused : ExitCode.Failed;
+
+    // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
+    private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
+    {
+        for (var look = 0; look < 4; look++)
+        {
+            var job = await hub.JobAsync(name, cancel);
+            if (job.Stage == JobStage.Failed)
+                throw new FaultException(ChooseExitCode(Document(job, "")), new Fault(FaultNumber.JobFailed,
+                    $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
+                    "Correct the cause. Then submit the job again, under another name if the message asks for one."));
+            if (job.Stage != JobStage.Waiting)
+                return;
+            await Task.Delay(PollInterval, hub.Clock, cancel);
+        }
+    }
+
+    internal static async Task<OperatorReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
+    {
+        var job = await FindNameAsync(hub, request.Name, cancel);
+        return await ChangeAsync(hub, new Scheduling.Abort(job, ReasonOrDefault(request.Reason)), "job",
+            changed: $"Job '{job}' will end. If a round is open, the hub closes this round first.",
+            unchanged: $"Job '{job}' has already ended or is about to end. Nothing was changed.", cancel);
+    }
+
+    internal static async Task<OperatorReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
+    {
+        var job = await FindNameAsync(hub, request.Name, cancel);
+        return await ChangeAsync(hub, new Scheduling.Pause(job, ReasonOrDefault(request.Reason)), "job",
+            changed: $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
+            unchanged: $"Job '{job}' is already paused. Nothing was changed.", cancel);
+    }
+
+    internal static async Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
+    {
+        var job = await FindNameAsync(hub, request.Name, cancel);
+        return await ChangeAsync(hub, new Scheduling.Resume(job), "job",
+            changed: $"Job '{job}' is resumed.", unchanged: $"Job '{job}' is not paused. Nothing was changed.", cancel);
+    }
+
+    // Returns the job's full name. Only the jobs that the caller may see are searched.
+    private static async Task<string> FindNameAsync(OperatorHub hub, string name, CancellationToken cancel) =>
+        (await hub.JobAsync(name, cancel)).Job.Name;
+
+    internal static async Task<OperatorReply> ListAsync(OperatorHub hub, ListJobs request, CancellationToken cancel)
+    {
+        var view = await hub.ViewAsync(cancel);
+        var jobs = view.Jobs;
+        var storage = hub.Storage();
+        var now = hub.Clock.GetUtcNow();
+        var table = TextTable.Of(
+            ["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
+        [
+            job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), FormatTime(job.Job.SubmittedAt),
+            job.Job.Signed.Author, Explain(job),
+        ]));
+        return ListOf("jobs", jobs.Select(job => Document(job, Explain(job))),
+            jobs.IsEmpty ? "There is no job." : table);
+
+        string Explain(Scheduling.JobView job) => RoundReport.Reason(view, job, storage);
+    }
+
+    private static string DescribeMethod(JobPlan plan)
+    {
+        if (plan.IsSum)
+            return $"Analysis: {plan.Analysis}";
+        if (plan.IsExactFit)
+            return "An exact fit, with all of its hospitals in each round";
+        return $"{plan.LastRound} rounds of {Names.Of(plan.Training.Algorithm)}, at least {plan.Cohort.Minimum} "
+            + "hospitals in each";
+    }
+
+    internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(request.Name, cancel);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var reason = RoundReport.Reason(await hub.ViewAsync(cancel), job, hub.Storage());
+        var document = Document(job, reason);
+        document["committedRounds"] = records.Committed.Length;
+        document["failedAttempts"] = records.Failures.Length;
+        document["modelSha256"] = records.Committed.IsEmpty ? null : records.Committed[^1].Model.ToString();
+        var lines = new List<string>
+        {
+            $"Job {job.Job.Name}: {Word(job.Stage)}",
+            $"Submitted {FormatTime(job.Job.SubmittedAt)} by {job.Job.Signed.Author}",
+        };
+        if (reason.Length > 0)
+            lines.Insert(1, reason);
+        if (job.Plan is { } plan)
+            lines.AddRange(
+            [
+                DescribeMethod(plan),
+                $"Secure sums: {(plan.SecureAggregation.Enabled ? "on" : "off: the hub can read every update")}",
+                $"Privacy: {Names.Of(plan.Privacy.Mode)}",
+                $"Plan hash {PlanHash.Of(plan)}",
+            ]);
+        lines.Add(
+            $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
+        if (records.Committed.Any(record => record.Iteration > 0))
+            lines.Add($"Newest model: {records.Committed[^1].Model}");
+        var trained = RoundRecord.ListIterations(records.Committed);
+        var result = await JobResults.DescribeAsync(hub, job, records.Committed, cancel);
+        var round = result?.KeptRound ?? trained.Length;
+        document["modelRound"] = round;
+        if (round != trained.Length)
+            lines.Add($"The job keeps the model of round {round}.");
+        var evaluation = result is { Metrics: not null }
+            ? RoundReport.Evaluation(result)
+            : trained.Take(round + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0);
+        if (evaluation is not null)
+            lines.Add($"Tested by the hospitals: {evaluation}");
+        var warnings = result?.Warnings ?? [];
+        document["warning"] = warnings.IsEmpty ? null : string.Join('\n', warnings);
+        lines.AddRange(warnings.Select(warning => $"{warning}"));
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    internal static async Task<OperatorReply> PrivacyAsync(
+        OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
+    {
+        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Plan is not null).ToArray();
+        return ListOf("jobs",
+            jobs.Select(job => new JsonObject
+            {
+                ["job"] = job.Job.Name,
+                ["stage"] = Word(job.Stage),
+                ["mode"] = Names.Of(job.Plan!.Privacy.Mode),
+                ["promise"] = Promise(job.Plan),
+                ["secureSums"] = job.Plan.SecureAggregation.Enabled,
+            }),
+            jobs.Length == 0
+                ? "There is no job."
+                : TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], jobs.Select(Row))
+                    + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.");
+
+        static string[] Row(Scheduling.JobView job) =>
+        [
+            job.Job.Name, Word(job.Stage), Names.Of(job.Plan!.Privacy.Mode), Promise(job.Plan),
+            job.Plan.SecureAggregation.Enabled ? "on" : "off",
+        ];
+    }
+
+    // The cost is rounded up, so the shown guarantee is never too strong.
+    private static string Promise(JobPlan plan)
+    {
+        if (plan.Privacy.Mode == PrivacyMode.Off)
+            return "none";
+        var promise = $"{JobPrivacy.AddUpCost(plan, JobPrivacy.Terms(plan))}";
+        // The hub does not know what each hospital's machine can enforce.
+        if (plan.Privacy.Declared)
+            promise += $", {DpEvent.DeclaredGaussian.Caveat}";
+        else if (plan.Privacy.Groups is not null)
+            promise += ", trainer trusted where a node cannot isolate it";
+        if (plan.StartFrom is { } earlier)
+            promise += $", plus all that the model of '{earlier}' reveals";
+        return promise;
+    }
+
+    internal static JsonObject Document(Scheduling.JobView job, string reason) => new()
+    {
+        ["job"] = job.Job.Name,
+        ["submittedBy"] = job.Job.Signed.Author,
+        ["stage"] = Word(job.Stage),
+        ["reason"] = reason,
+        ["code"] = job.Job.Number?.Code(),
+        ["refused"] = job.Job.Number?.IsRefusal() == true,
+        ["submittedAt"] = job.Job.SubmittedAt.ToString("O", CultureInfo.InvariantCulture),
+        ["rounds"] = job.Plan?.LastRound,
+        ["committed"] = job.Progress?.Committed,
+        ["since"] = job.Progress?.Since.ToString("O", CultureInfo.InvariantCulture),
+        ["secondsPerRound"] = job.Progress is { PerRound: var each } && each > TimeSpan.Zero
+            ? Math.Round(each.TotalSeconds, 3) : null,
+        ["planHash"] = job.Plan is { } plan ? PlanHash.Of(plan).ToString() : null,
+    };
+
+    internal static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();
+
+    private static string FormatTime(DateTimeOffset at) =>
+        at.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
+}
