@@ -22,9 +22,6 @@ public sealed class ReleaseFile(string folder, TimeProvider clock) : IReleaseRec
 {
     private const int SaltDigits = 32;
     private const int BufferBytes = 1 << 16;
-    private const int TriesForLock = 5000;
-
-    private static readonly TimeSpan PauseForLock = TimeSpan.FromMilliseconds(2);
 
     // The threads of one process queue here, so only another process makes a writer wait for the file's lock.
     private readonly Lock _gate = new();
@@ -217,20 +214,8 @@ public sealed class ReleaseFile(string folder, TimeProvider clock) : IReleaseRec
         new(LinesPath, FileMode.Open, access, FileShare.ReadWrite, bufferSize: 0);
 
     // The system frees the lock when its process ends, also after kill -9.
-    private FileStream LockHead(FileAccess access)
-    {
-        for (var tries = 1; ; tries++)
-        {
-            try
-            {
-                return new FileStream(HeadPath, FileMode.Open, access, FileShare.None, bufferSize: 0);
-            }
-            catch (IOException e) when (FolderLock.IsHeldByOther(e) && tries < TriesForLock)
-            {
-                Thread.Sleep(PauseForLock);
-            }
-        }
-    }
+    private FileStream LockHead(FileAccess access) =>
+        FolderLock.WaitToOpen(() => new FileStream(HeadPath, FileMode.Open, access, FileShare.None, bufferSize: 0));
 
     private bool HasLines() => new FileInfo(LinesPath) is { Exists: true, Length: > 0 };
 

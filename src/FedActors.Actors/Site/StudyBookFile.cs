@@ -15,10 +15,6 @@ namespace FedActors.Actors.Site;
 /// <param name="data">The node's data folder.</param>
 public sealed class StudyBookFile(string data) : IStoredBook
 {
-    private const int TriesForLock = 5000;
-
-    private static readonly TimeSpan PauseForLock = TimeSpan.FromMilliseconds(2);
-
     private readonly string _folder = Path.Combine(data, "studies");
     private readonly Lock _reading = new();
     private readonly Lock _writing = new();
@@ -54,7 +50,7 @@ public sealed class StudyBookFile(string data) : IStoredBook
             lock (_writing)
             {
                 PrivateFile.MakeFolder(_folder);
-                using var held = WaitForLock();
+                using var held = FolderLock.WaitFor(_folder);
                 var book = ReadOrThrow();
                 if (decide(book) is not { } @event)
                     return;
@@ -119,17 +115,6 @@ public sealed class StudyBookFile(string data) : IStoredBook
 
     private Fault Describe(string what, string fix) => new(FaultNumber.StudyBookUnusable,
         $"The book of studies cannot be read, so nothing leaves this hospital. {what}", Name(_events + 1), fix);
-
-    private FileStream WaitForLock()
-    {
-        for (var tries = 0; tries < TriesForLock; tries++)
-        {
-            if (FolderLock.Hold(_folder) is { } held)
-                return held;
-            Thread.Sleep(PauseForLock);
-        }
-        throw new IOException("Another command holds the folder's lock.");
-    }
 
     private string Name(int number) => Path.Combine(_folder, $"{number:000000}.json");
 }
