@@ -9,13 +9,15 @@ using Spectre.Console;
 namespace FedActors.Cli;
 
 /// <summary>
-/// Shows each round of a run when it is committed: in a live table on a terminal, else as one line per round.
+/// Shows the rounds of a run when they are committed. A terminal gets a live table. A file or a pipe gets a line for
+/// some rounds only: see <see cref="IsWorthALine"/>. All rounds are in <c>rounds.jsonl</c>.
 /// </summary>
 internal sealed class RoundProgress : IRunObserver
 {
     private const int RowsShown = 12;
     private const int NotesShown = 3;
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromMilliseconds(80);
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
     private readonly Terminal _terminal;
@@ -26,32 +28,25 @@ internal sealed class RoundProgress : IRunObserver
     private string _figure = "AUROC";
     private long _started;
     private long _refreshed;
+    private long _printed;
+    private string? _unprinted;                                                 // the newest round, if it got no line
     private int _closed;
     private bool _isExactFit;
 
     private RoundProgress(Terminal terminal, LiveDisplayContext? live)
     {
-        (_terminal, _live) = (terminal, live);
-        _started = _refreshed = terminal.Clock.GetTimestamp();
+        _terminal = terminal;
+        _live = live;
+        _started = _refreshed = _printed = terminal.Clock.GetTimestamp();
     }
 
     /// <summary>Runs <paramref name="run"/> and shows its progress.</summary>
     public static async Task<RunOutcome> WatchAsync(Terminal terminal, Func<IRunObserver, Task<RunOutcome>> run)
     {
         if (!terminal.IsLive)
-            return await run(new RoundProgress(terminal, null));
-        return await terminal.Progress.Live(new Text("")).StartAsync(async live =>
-        {
-            var progress = new RoundProgress(terminal, live);
-            try
-            {
-                return await run(progress);
-            }
-            finally
-            {
-                progress.Refresh(last: true);
-            }
-        });
+            return await new RoundProgress(terminal, null).FollowAsync(run);
+        var display = terminal.Progress.Live(new Text(""));
+        return await display.StartAsync(live => new RoundProgress(terminal, live).FollowAsync(run));
     }
 
     public void Started(RunHeader header)
@@ -84,10 +79,12 @@ internal sealed class RoundProgress : IRunObserver
             if (_live is null)
             {
                 var figure = _figure.Length == 0 ? "" : $"{_figure} {ResultText.Number(line.Main)}, ";
-                _terminal.ProgressText.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                _unprinted = string.Create(CultureInfo.InvariantCulture,
                     $"round {round}: {line.Included.Length:#,0} in, {line.Dropped.Length:#,0} out; {Loss(line)}"
                     + $"{figure}epsilon {epsilon}, sent {sent}"
-                    + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}"));
+                    + $"{(_isExactFit ? "" : $", {left} left")}{Without(line)}{ByHospitals(line)}");
+                if (IsWorthALine(line, totalRounds))
+                    PrintNewestRound();
                 return;
             }
             _rows.Enqueue(
@@ -108,6 +105,7 @@ internal sealed class RoundProgress : IRunObserver
         {
             if (_live is null)
             {
+                PrintNewestRound();
                 _terminal.ProgressText.WriteLine($"note: {text}");
                 return;
             }
@@ -115,6 +113,50 @@ internal sealed class RoundProgress : IRunObserver
             if (_notes.Count > NotesShown)
                 _notes.Dequeue();
             Refresh(last: false);
+        }
+    }
+
+    private async Task<RunOutcome> FollowAsync(Func<IRunObserver, Task<RunOutcome>> run)
+    {
+        try
+        {
+            return await run(this);
+        }
+        finally
+        {
+            // An exact fit, or a run that fails, ends before the planned last round.
+            PrintNewestRound();
+            Refresh(last: true);
+        }
+    }
+
+    private bool IsWorthALine(RoundLine line, int totalRounds)
+    {
+        var isFirstOrLast = _closed == 1 || line.Round == totalRounds;
+        var hasTrouble = !line.Dropped.IsEmpty || line.Failed > 0 || line.Shortened > 0;
+        var isOverdue = _terminal.Clock.GetElapsedTime(_printed) >= LongestSilence;
+        return isFirstOrLast || hasTrouble || isOverdue || IsMilestone(line.Round);
+    }
+
+    // 1, 2, 5, 10, 20, 30, ..., 100, 200, 300, ... A model changes most in its first rounds.
+    private static bool IsMilestone(int round)
+    {
+        if (round < 10)
+            return round is 1 or 2 or 5;
+        while (round % 10 == 0)
+            round /= 10;
+        return round < 10;
+    }
+
+    private void PrintNewestRound()
+    {
+        lock (_gate)
+        {
+            if (_unprinted is null)
+                return;
+            _terminal.ProgressText.WriteLine(_unprinted);
+            _unprinted = null;
+            _printed = _terminal.Clock.GetTimestamp();
         }
     }
 

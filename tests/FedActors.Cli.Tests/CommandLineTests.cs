@@ -32,23 +32,49 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task A_piped_run_prints_one_line_per_round_on_standard_error()
+    public async Task A_piped_run_prints_milestones_and_dropouts_on_standard_error()
     {
         var exit = await Run("simulate", "job.conf");
 
         Assert.That(exit, Is.Zero);
         var lines = Lines(_progress);
         Assert.That(lines[0], Is.EqualTo("breast-tumour: fedavg, 5 hospitals, 60 rounds"));
+        int[] shown = [1, 2, 5, 7, 8, 10, 20, 21, 30, 40, 50, 60];
         Assert.That(lines.Skip(1).Select(line => line.Split(':')[0]),
-            Is.EqualTo(Enumerable.Range(1, 60).Select(round => $"round {round}/60")));
-        Assert.That(lines[5],
+            Is.EqualTo(shown.Select(round => $"round {round}/60")));
+        Assert.That(lines[3],
             Is.EqualTo(
                 "round 5/60: 5 in, 0 out; loss 0.3869, AUROC 0.9786, epsilon none, sent 3.7 kB, 1 min 50 s left"));
         Assert.That(lines[2], Does.Contain("loss 0.5004, AUROC –"));
-        Assert.That(lines[7],
+        Assert.That(lines[4],
             Is.EqualTo("round 7/60: 4 in, 1 out; loss 0.3297, AUROC –, epsilon none, sent 3.7 kB, 1 min 46 s left; "
             + "without berlin (Training: no update before the deadline of 60 s)"));
         Assert.That(_output.ToString(), Does.Not.Contain("round 1/60").And.Not.Contain("\u001b"));
+    }
+
+    [Test]
+    public async Task A_piped_run_with_slow_rounds_prints_each_round()
+    {
+        await Run(["simulate", "job.conf"], (observer, clock) => Train(observer, clock, TimeSpan.FromSeconds(40)));
+
+        Assert.That(Lines(_progress), Has.Exactly(60).StartsWith("round "));
+    }
+
+    [Test]
+    public async Task A_piped_run_that_ends_early_prints_its_last_round()
+    {
+        await Run(["simulate", "job.conf"], TrainFourRounds);
+
+        Assert.That(Lines(_progress).Skip(1).Select(line => line.Split(':')[0]),
+            Is.EqualTo((string[])["round 1/60", "round 2/60", "round 4/60"]));
+
+        static RunOutcome TrainFourRounds(IRunObserver observer, FakeTimeProvider clock)
+        {
+            observer.Started(MadeUpRun.Header);
+            foreach (var line in MadeUpRun.Rounds.Take(4))
+                observer.RoundClosed(line, 60);
+            return MadeUpRun.Outcome;
+        }
     }
 
     [Test]
