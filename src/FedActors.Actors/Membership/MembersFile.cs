@@ -43,9 +43,6 @@ public sealed class MembersFile
     /// <summary>Checks the office's signature, and returns the members. An expired file passes.</summary>
     /// <exception cref="FaultException">FA-7013, exit code 6: the root with this fingerprint has not signed the
     /// file.</exception>
-    public static Roster Read(byte[] bytes, Digest fingerprint) => Open(bytes, fingerprint, UsualName).Roster;
-
-    /// <inheritdoc cref="Read"/>
     /// <param name="where">Where the bytes come from, for the fault.</param>
     public static MembersFile Open(byte[] bytes, Digest fingerprint, string where)
     {

@@ -121,7 +121,6 @@ public enum FaultNumber
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
-    SecaggBadCertificate = 5002,
     SecaggBadSignature = 5003,
     SecaggDuplicateKey = 5004,
     SecaggOwnAdvertAltered = 5005,
@@ -137,8 +136,6 @@ public enum FaultNumber
     SecaggShareUnrecoverable = 5015,
     SecaggBadSum = 5016,
     SecaggOverflow = 5017,
-    SecaggNotFinite = 5018,
-    SecaggBudgetExhausted = 5019,
     SecaggDeadlinePassed = 5020,
     SecaggMalformed = 5021,
     SecaggNotInvited = 5022,

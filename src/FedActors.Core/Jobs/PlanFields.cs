@@ -1,6 +1,4 @@
-using System.Collections;
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Reflection;
 using FedActors.Core.Faults;
 
@@ -23,18 +21,6 @@ public static class PlanFields
             .Select(property => new PlanField(property, property.GetCustomAttribute<SettingAttribute>(), null));
         return [.. ofConstructor, .. others];
     }
-
-    /// <summary>All values of a plan for people, one on each line. Each item of a list has a line of its own.</summary>
-    public static IEnumerable<string> Lines(JobPlan plan) =>
-        from part in plan.Parts()
-        from field in Of(part.GetType())
-        let value = field.Property.GetValue(part)
-        where value is not (null or "") && !plan.Parts().Contains(value)
-        from item in value is IEnumerable list and not string ? list.Cast<object>() : [value]
-        let text = item is Enum name ? EnumText.Of(name) : Convert.ToString(item, CultureInfo.InvariantCulture)!
-        // A line break or an escape sequence from the hub could hide a line.
-        select $"{EnumText.Of(part.GetType().Name.Replace("Plan", "", StringComparison.Ordinal))}.{field.Key} = "
-            + string.Concat(text.Select(letter => char.IsControl(letter) ? ' ' : letter));
 
     /// <summary>The constructor with all of the record's declared parameters.</summary>
     public static ConstructorInfo ConstructorOf(Type record) =>

@@ -13,9 +13,6 @@ public enum AbortCode
     /// <summary>Fewer hospitals are left than the quorum or the minimum, so there is no sum.</summary>
     TooFew = 1,
 
-    /// <summary>Reserved. Certificates are checked before a connection opens.</summary>
-    BadCertificate = 2,
-
     /// <summary>A signature does not match the key in the roster.</summary>
     BadSignature = 3,
 
@@ -60,12 +57,6 @@ public enum AbortCode
 
     /// <summary>The sum could overflow the ring.</summary>
     Overflow = 17,
-
-    /// <summary>Reserved. A hospital whose training diverges declines before a session opens.</summary>
-    NotFinite = 18,
-
-    /// <summary>Reserved. A hospital checks its ledger before a session opens.</summary>
-    BudgetExhausted = 19,
 
     /// <summary>The message came too late.</summary>
     DeadlinePassed = 20,

@@ -26,9 +26,6 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
     private static partial Regex Date();
 
-    /// <summary>Whether the column can be an input as it is.</summary>
-    public bool IsInput => Kind is "number" or "whole number" or "yes or no" or "category";
-
     /// <param name="type">The database's type if it is neither a number nor a word; else null.</param>
     public static ColumnProfile Of(Column column, int rows, string? type)
     {

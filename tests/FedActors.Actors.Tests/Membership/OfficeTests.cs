@@ -30,7 +30,7 @@ public sealed class OfficeTests : IDisposable
     [Test]
     public void The_fingerprint_alone_is_enough_to_read_a_members_file()
     {
-        var roster = MembersFile.Read(Authority.Issue(Lifetime), Authority.Fingerprint);
+        var roster = MembersFile.Open(Authority.Issue(Lifetime), Authority.Fingerprint, MembersFile.UsualName).Roster;
 
         Assert.That(roster.Federation, Is.EqualTo(Authority.Fingerprint));
         Assert.That(roster.Version, Is.EqualTo(Authority.State.List.Version));

@@ -412,12 +412,12 @@ public class MaliciousHospitalTests
     public void A_hospital_that_withdrew_is_out_and_is_not_waited_for()
     {
         _play.RunTo(AggregationPhase.Sharing);
-        _play.Answer(_play.Hospitals[Ids[2]].Withdraw(AbortCode.BudgetExhausted));
+        _play.Answer(_play.Hospitals[Ids[2]].Withdraw(AbortCode.PlanMismatch));
         Assert.That(_play.Hub.Awaited, Does.Not.Contain(Ids[2]));
         _play.Run();
         ExpectSum(Ids.RemoveAt(2));
         Assert.That(_play.Hub.Dropouts.Single(),
-            Is.EqualTo(new Dropout(Ids[2], AggregationPhase.Sharing, AbortCode.BudgetExhausted)));
+            Is.EqualTo(new Dropout(Ids[2], AggregationPhase.Sharing, AbortCode.PlanMismatch)));
     }
 
     [Test]

@@ -135,7 +135,7 @@ public class SecretsTests
 
         play.Deliver(consortium.Ids[0], play.Coordinator(new Survivors(play.Hub.Session, consortium.Ids[..2])));
         play.Deliver(consortium.Ids[1], play.Coordinator(new Abort(play.Hub.Session, AbortCode.TooFew, [])));
-        play.Hospitals[consortium.Ids[2]].Withdraw(AbortCode.BudgetExhausted);
+        play.Hospitals[consortium.Ids[2]].Withdraw(AbortCode.PlanMismatch);
         play.Hospitals[consortium.Ids[3]].Dispose();
         play.Deliver(consortium.Ids[4],
             play.Coordinator(new Result(play.Hub.Session, consortium.Ids, Digest.Of([]), [])));

@@ -21,7 +21,7 @@ public class SecureAggregationProtocolTests
         foreach (var id in consortium.Ids)
             play.Deliver(id, play.Hub.MessagesFor(id)[0]);
         var examples = play.Transcript.Concat([
-            play.Hospitals[consortium.Ids[0]].Withdraw(AbortCode.BudgetExhausted),
+            play.Hospitals[consortium.Ids[0]].Withdraw(AbortCode.PlanMismatch),
             play.Coordinator(new Abort(play.Hub.Session, AbortCode.TooFew, consortium.Ids)),
             play.Coordinator(new MaskedWanted(play.Hub.Session))]).GroupBy(message => message.GetType())
                 .Select(group => group.First()).ToArray();
@@ -92,15 +92,11 @@ public class SecureAggregationProtocolTests
     {
         Assert.That(Enum.GetValues<AbortCode>().Select(code => $"{(int)code} {code}"), Is.EqualTo(new[]
         {
-            "1 TooFew", "2 BadCertificate", "3 BadSignature", "4 DuplicateKey", "5 OwnAdvertAltered", "6 ViewMismatch",
-                "7 WeakParameters",
+            "1 TooFew", "3 BadSignature", "4 DuplicateKey", "5 OwnAdvertAltered", "6 ViewMismatch", "7 WeakParameters",
             "8 ModelMismatch", "9 ModelChainBroken", "10 StaleRound", "11 LedgerConflict", "12 BadShare",
-                "13 NotEnoughSignatures",
-            "14 Equivocation", "15 ShareUnrecoverable", "16 BadSum", "17 Overflow", "18 NotFinite",
-                "19 BudgetExhausted",
+            "13 NotEnoughSignatures", "14 Equivocation", "15 ShareUnrecoverable", "16 BadSum", "17 Overflow",
             "20 DeadlinePassed", "21 Malformed", "22 NotInvited", "23 BadKey", "24 WrongPhase", "25 SecretsLost",
-                "26 BadUpload",
-            "27 PlanMismatch", "28 LedgerBehind",
+            "26 BadUpload", "27 PlanMismatch", "28 LedgerBehind",
         }));
         foreach (var code in Enum.GetValues<AbortCode>())
         {
