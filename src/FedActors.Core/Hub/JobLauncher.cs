@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -7,7 +6,6 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
@@ -42,12 +40,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private DateTimeOffset _askedAt;
     private Phase _phase;
     private Peer? _coordinator;
-    private Peer? _reader;                                                      // reads the job to start from
-    private Digest? _start;                                                     // the weights that are being loaded
     private Peer _submitter = Peer.Nobody;                                      // waits for its acknowledgement
     private Fit? _fit;
-    private bool? _isExact;
-    private ImmutableArray<HospitalId>? _required = isNew ? [] : null;          // null: only the coordinator knows
     private string? _delay;                                                     // why the job waits
     private DateTimeOffset? _blockedSince;                                      // for lack of hospitals
     private DateTimeOffset _restUntil;
@@ -66,32 +60,22 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private JobPlan Plan => scheduler.Plans.Get(Job);
 
-    private IHospitalView Hospitals => scheduler.Hub.Hospitals;
+    private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
+
+    private StartLoader Loader => field ??= new(scheduler, this);
 
     private ReactionBuilder Effects => scheduler.Effects;
 
     private DateTimeOffset Now => scheduler.Now;
 
-    private bool IsExact => _isExact ??= scheduler.Hub.Analyses(Plan).Limits.IsExact;
-
     private bool HasNoise => Plan.Privacy.Mode != PrivacyMode.Off;
 
-    private bool HasToChooseStart => Plan.StartFrom is not null && Job.Start is null;
-
-    private Consent Consent => scheduler.Relay.GetConsent(Job);
-
-    private SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
-
-    // The study's hospitals that are still members.
-    private ImmutableArray<HospitalId> Members =>
-        Study.Plan.Hospitals.RemoveAll(one => !Hospitals.Members.Contains(one));
-
-    /// <summary>Adds what only the memory knows.</summary>
+    /// <summary>Adds the job's stage, progress and reason to wait. The journal does not hold them.</summary>
     public Scheduling.JobView Complete(Scheduling.JobView view)
     {
         var job = view.Job;
-        if (job.Reason.Length == 0)
-            job = job with { Reason = IsActive ? "" : _delay ?? "" };
+        if (job.Reason.Length == 0 && !IsActive)
+            job = job with { Reason = _delay ?? "" };
         var stage = IsActive ? JobStage.Running : job.Stage;
         return view with { Job = job, Stage = job.IsPaused ? JobStage.Paused : stage, Progress = _progress };
     }
@@ -104,7 +88,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void AskHospitals()
     {
         _askedAt = Now;
-        scheduler.Relay.AskAnew(Job.Signed.Hash, Study);
+        scheduler.Relay.AskAnew(Job.Signed.Hash, Hospitals.Study);
     }
 
     /// <summary>The job's plan if the job can begin now; else null. Ends a job that can never begin.</summary>
@@ -116,24 +100,30 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return null;
         }
         if (Job.IsPaused)
+        {
             AnswerSubmitter(notice: null);
-        if (Job.IsPaused || !EndUnlessFit())
             return null;
-        var isAnswered = ListAttached().All(Consent.Answers.ContainsKey);
+        }
+        if (!EndUnlessFit())
+            return null;
+        var isAnswered = Hospitals.HaveAnswered();
         if (!isAnswered && Now - _askedAt < NoticeDue)
             return null;
-        if (FindRefusal() is { } refusal)
+        if (Hospitals.FindRefusal() is { } refusal)
         {
             Fail(refusal);
             return null;
         }
-        var obstacle = Invite(ExplainAbsence) as Invitation.Blocked;
-        AnswerSubmitter(obstacle?.Reason ?? DescribeUnapproved());
+        var obstacle = Hospitals.FindObstacle();
+        AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
         if (!isAnswered && Now - _askedAt < ConsentDue)
             return null;
         // An officer may take weeks. Only an absent hospital uses up the job's patience.
-        _blockedSince = obstacle is null || !Consent.Pending.IsEmpty ? null : _blockedSince ?? Now;
-        if (HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
+        if (obstacle is not null && Hospitals.Consent.Pending.IsEmpty)
+            _blockedSince ??= Now;
+        else
+            _blockedSince = null;
+        if (Loader.HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
         else if (obstacle is not null)
             WaitFor(obstacle);
@@ -148,11 +138,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void Begin(JobPlan plan)
     {
         _phase = Phase.Asking;
-        Effects.Info("Job {Job} begins with {Attached} hospitals attached", plan.Name, ListAttached().Count());
+        Effects.Info("Job {Job} begins with {Attached} hospitals attached", plan.Name, Hospitals.ListAttached().Count());
         if (HasNoise)
         {
             scheduler.AskForLedgers();
-            _awaited.UnionWith(ListAttached());
+            _awaited.UnionWith(Hospitals.ListAttached());
             Effects.StartTimer(new AnswersDue(name), LedgersDue);
         }
         ContinueIfAnswered();
@@ -175,7 +165,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             DismissCoordinator();
     }
 
-    /// <summary>A job that waits for a final model must not start from an unfinished one unasked.</summary>
+    /// <summary>Fails this job if it waits for the model of another job, and that job has ended unfinished.</summary>
     public void OnOtherEnded(SchedulerEvent.JobEnded other)
     {
         if (other.Stage == JobStage.Done || Job is not { Stage: JobStage.Waiting, Start: null })
@@ -209,30 +199,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Takes an answer of the blob store. It may be meant for another job.</summary>
     public void OnBlob(object answer)
     {
-        if (_phase != Phase.Loading)
-            return;
-        switch (answer)
-        {
-            case BlobProtocol.Found found when found.Name == _start:
-                var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
-                StartOrKeep(weights.As(Plan.Model.Layout).WithoutState());
-                break;
-            case BlobProtocol.Stored stored when stored.Name == _start && HasToChooseStart:
-                scheduler.Record(new SchedulerEvent.StartChosen(Now, name, stored.Name));
-                Load();
-                break;
-            case BlobProtocol.Missing missing when missing.Name == _start:
-                Fail(FaultNumber.BlobDamaged, "the model to start from is missing or damaged.");
-                break;
-            case BlobProtocol.Failed failed when failed.Name == _start:
-                TryAgain($"The model to start from could not be read or kept: {failed.Reason}");
-                break;
-        }
+        if (_phase == Phase.Loading)
+            Loader.OnBlob(answer);
     }
 
     public void OnChildStopped(Peer child)
     {
-        if (child == _reader && _phase == Phase.Loading)
+        if (child == Loader.Reader && _phase == Phase.Loading)
             TryAgain($"The journal of job {Plan.StartFrom} cannot be read.");
         if (child != _coordinator)
             return;
@@ -245,8 +218,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         switch (report)
         {
-            case JobProtocol.JobRecords records when sender == _reader:
-                LoadEarlierModel(records.Committed);
+            case JobProtocol.JobRecords records when sender == Loader.Reader:
+                Loader.Reader = null;
+                if (_phase == Phase.Loading)
+                    Loader.LoadEarlierModel(records.Committed);
                 break;
             case JobProtocol.JobRecords records when sender == _coordinator:
                 _progress ??= JobProgress.Replay(records.Committed, Now);
@@ -257,6 +232,32 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
     }
 
+    /// <summary>Hands the job and its loaded start weights to the coordinator.</summary>
+    public void Start(GlobalModel initial)
+    {
+        var plan = Plan with { Start = Job.Start ?? Plan.Start };
+        _phase = Phase.Running;
+        Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Hospitals.Members, initial)
+        {
+            Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
+            SubmittedAt = Job.SubmittedAt,
+            Consent = Hospitals.Consent,
+            Origin = new JobProtocol.JobOrigin(Hospitals.Study, Job.Signed),
+            AsksFirst = true,
+        });
+    }
+
+    /// <summary>Begins the job again after a pause.</summary>
+    public void TryAgain(string reason)
+    {
+        Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _pause, reason);
+        Rest();
+        _delay = reason;
+        _phase = Phase.Idle;
+    }
+
+    public void Fail(FaultNumber number, string what) => End(JobStage.Failed, $"{number.Code()}: {what}", number);
+
     private void OnProgress(JobProtocol.IJobMessage report)
     {
         switch (report)
@@ -265,7 +266,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 scheduler.Witness(started.Ledgers);
                 _progress = JobProgress.Replay(started.Committed, Now);
                 _delay = null;
-                _required = null;
+                Hospitals.Required = null;
                 break;
             // A later job may start from this model, and an operator may export it before the job is done.
             case JobProtocol.ModelDecided decided when Job.Prepared is null && Plan.StartFrom is null:
@@ -280,7 +281,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 OnAttemptFailed(attempt);
                 break;
             case JobProtocol.JobWaits waits:
-                _required = waits.Required;
+                Hospitals.Required = waits.Required;
                 AskHospitals();
                 Wait(waits.Reason);
                 break;
@@ -351,7 +352,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     // Ends the job if its text cannot be read any more, or if the remaining hospitals can never carry it out.
     private bool EndUnlessFit()
     {
-        var members = Members;
+        var members = Hospitals.Members;
         try
         {
             if (_fit is not null && _fit.Members.SequenceEqual(members) && ReferenceEquals(_fit.Plan, Plan))
@@ -376,51 +377,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
     }
 
-    private string? ExplainAbsence(HospitalId hospital) =>
-        Hospitals.AbsenceOf(hospital) ?? Consent.ExplainAbsence(hospital);
-
-    private Invitation Invite(Func<HospitalId, string?> absence)
-    {
-        // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
-        if (IsExact && _required is null && !Consent.NeedsAll)
-            return new Invitation.Ready([], NeedsAll: true);
-        var candidates = new Candidates(Members, Consent, Hospitals.Suspended, absence);
-        return IsExact ? candidates.InviteAll(Plan, _required ?? []) : candidates.Invite(Plan, round: 1);
-    }
-
-    // Why the job could not begin even if all other hospitals were there and approved it; null if it could.
-    private Fault? FindRefusal()
-    {
-        var consent = Consent;
-        if (scheduler.Hub.Identity!.Roster.FindPerson(Job.Signed.Author) is null)
-            return new Fault(FaultNumber.SignerUnknown, $"{Job.Signed.Author} is no longer a member.", "",
-                "Another person of the study can submit the job under another name.");
-        var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
-        if (lost.Count == 0 || Invite(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Ready)
-            return null;
-        var reasons = lost.Order()
-            .Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
-        var rule = consent.NeedsAll
-            ? "Every sum without noise must hold all hospitals of the study."
-            : "The job needs them.";
-        var number = consent.Refusing.Select(one => consent.Answers[one].Number)
-            .FirstOrDefault(one => one?.IsRefusal() == true);
-        return new Fault(number ?? FaultNumber.ApprovalRefused,
-            $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", Consent.WithoutThem);
-    }
-
-    private string? DescribeUnapproved()
-    {
-        var consent = Consent;
-        var others = consent.Refusing.Union(consent.Pending).Order()
-            .Select(one => $"{one} ({consent.ExplainAbsence(one)})");
-        return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
-    }
-
     private void WaitFor(Invitation.Blocked obstacle)
     {
         Wait(obstacle.Reason);
-        if (IsExact && Now - _blockedSince > Plan.Cohort.Patience)
+        if (Hospitals.IsExact && Now - _blockedSince > Plan.Cohort.Patience)
             Fail(new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again));
     }
 
@@ -433,23 +393,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _phase = Phase.Idle;
     }
 
-    private void TryAgain(string reason)
-    {
-        Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _pause, reason);
-        Rest();
-        _delay = reason;
-        _phase = Phase.Idle;
-    }
-
     // Each pause is longer than the one before, until a round is committed.
     private void Rest()
     {
         _restUntil = Now + _pause;
         _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
     }
-
-    private IEnumerable<HospitalId> ListAttached() =>
-        Members.Where(hospital => Hospitals.AbsenceOf(hospital) is null);
 
     private void ContinueIfAnswered()
     {
@@ -458,7 +407,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.CancelTimer(new AnswersDue(name));
         if (_phase != Phase.Asking)
             return;
-        if (Invite(ExplainAbsence) is Invitation.Blocked obstacle)
+        if (Hospitals.FindObstacle() is { } obstacle)
             Wait(obstacle.Reason);
         else if (PatientTotal.NeedsNominal(Plan))
             FixNominalPatients();
@@ -475,7 +424,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     // The journal keeps the total, so that a restart or a changed policy does not change the plan.
     private void FixNominalPatients()
     {
-        var invited = Members.RemoveAll(Hospitals.Suspended.Contains).RemoveRange(Consent.Refusing);
+        var invited = Hospitals.ListWilling();
         var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silent);
         if (invited.Length - silent.Length < Plan.Cohort.Minimum)
@@ -487,7 +436,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             var counts = invited.Except(silent).Select(hospital => scheduler.NominalPatients[hospital]);
             var plan = PatientTotal.AddNominal(Plan, counts);
-            if (PlanCheck.FindFaults(plan, Members, name).FirstOrDefault() is { } fault)
+            if (PlanCheck.FindFaults(plan, Hospitals.Members, name).FirstOrDefault() is { } fault)
                 throw new FaultException(fault);
             if (!silent.IsEmpty)
                 Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
@@ -511,61 +460,10 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void Load()
     {
         _phase = Phase.Loading;
-        _start = null;
-        if (HasToChooseStart)
-            _reader = scheduler.ReadRoundsFor(this, Plan.StartFrom!);
-        else if ((Job.Start ?? Plan.Start) is { } start)
-            LoadWeights(start);
-        else
-            Start(GlobalModel.None);
-    }
-
-    private void LoadEarlierModel(ImmutableArray<RoundRecord> rounds)
-    {
-        _reader = null;
-        if (_phase != Phase.Loading)
-            return;
-        if (rounds.Any(record => record.Iteration > 0))
-            LoadWeights(rounds[^1].Model);
-        else
-            Fail(FaultNumber.NoModelToStartFrom, $"job {Plan.StartFrom} has no model yet.");
-    }
-
-    private void LoadWeights(Digest weights)
-    {
-        _start = weights;
-        Effects.Send(Peer.Blobs, new BlobProtocol.Get(weights));
-    }
-
-    // The earlier job can be submitted again, and then replaces its model. So this job keeps its own copy.
-    private void StartOrKeep(GlobalModel weights)
-    {
-        if (!HasToChooseStart)
-        {
-            Start(weights);
-            return;
-        }
-        _start = weights.Hash;
-        scheduler.KeepStart(new Scheduling.KeepStart(weights.Hash, weights.ToBytes()), Peer.Self);
-    }
-
-    private void Start(GlobalModel initial)
-    {
-        var plan = Plan with { Start = Job.Start ?? Plan.Start };
-        _phase = Phase.Running;
-        Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Members, initial)
-        {
-            Ledgers = HasNoise ? scheduler.State.Witness.Of(Members) : [],
-            SubmittedAt = Job.SubmittedAt,
-            Consent = Consent,
-            Origin = new JobProtocol.JobOrigin(Study, Job.Signed),
-            AsksFirst = true,
-        });
+        Loader.Load();
     }
 
     private void Fail(Fault fault) => End(JobStage.Failed, $"{fault}", fault.Number);
-
-    private void Fail(FaultNumber number, string what) => End(JobStage.Failed, $"{number.Code()}: {what}", number);
 
     private void End(JobStage stage, string reason, FaultNumber? number = null, Digest? result = null)
     {

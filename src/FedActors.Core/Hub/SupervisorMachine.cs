@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Machines;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
@@ -20,8 +20,6 @@ public sealed class SupervisorMachine : StateMachine
 {
     private sealed record Look;
 
-    private sealed record ConfirmationsDue;
-
     // How soon a round notices that a hospital is gone.
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
@@ -32,16 +30,15 @@ public sealed class SupervisorMachine : StateMachine
     private readonly TrainingDeadline _deadline;
     private readonly ModelProofs _proofs;
     private readonly AttemptAggregator _aggregator;
-    private readonly HashSet<HospitalId> _applied = [];                         // know the next model
+    private readonly SumConfirmations _confirmations;
+    private readonly AttemptLedgers _ledgers;
     private readonly HashSet<HospitalId> _queued = [];                          // the log has named them
     private RoundState _state;
     private SupervisionProtocol.OpenRound? _order;
     private ImmutableSortedSet<HospitalId>? _ready;                             // null unless hospitals are being asked
     private ImmutableSortedSet<HospitalId> _trained = [];
-    private LedgerWitness _shown = LedgerWitness.Empty;
     private SupervisionProtocol.CollectionEnded? _collected;
     private SupervisionProtocol.SumOpened? _opened;
-    private long? _sumBytesSent;                                                // when the wait for confirmations began
 
     /// <param name="hub">Its roster must not change during the attempt.</param>
     public SupervisorMachine(RoundId id, CohortPlan rules, HubContext hub)
@@ -52,11 +49,17 @@ public sealed class SupervisorMachine : StateMachine
         _deadline = new TrainingDeadline(rules.Deadline, Effects);
         _proofs = new ModelProofs(id, hub.Identity?.Roster, Effects);
         _aggregator = new AttemptAggregator(hub, Effects);
+        _confirmations = new SumConfirmations(id.Job, hub, Effects);
+        _ledgers = new AttemptLedgers(hub, Effects);
     }
 
     public RoundPhase Phase => _state.Phase;
 
     private bool IsSecure => _order is { Plan.SecureAggregation.Enabled: true };
+
+    // The hospitals are asked whether they are ready. None has got the offer yet.
+    [MemberNotNullWhen(true, nameof(_ready))]
+    private bool IsAsking => _ready is not null;
 
     private JobPlan Plan => _order!.Step.Plan;
 
@@ -67,8 +70,8 @@ public sealed class SupervisorMachine : StateMachine
 
     private int SurvivorsNeeded => RoundCode.SurvivorsNeeded(Plan, _state.Cohort.Length);
 
-    // n_c + 1: at least one of so many hospitals is honest.
-    private int ToldByHonest => RoundCode.ThresholdsOf(Plan, _state.Cohort.Length).Corrupt + 1;
+    // One more than the hospitals that may be corrupt. So at least one of them is honest.
+    private int ConvincingHospitals => RoundCode.ThresholdsOf(Plan, _state.Cohort.Length).Corrupt + 1;
 
     public static string NameJournal(RoundId id) => $"round-{id.Job}-{id.Round}-{id.Attempt}";
 
@@ -99,7 +102,7 @@ public sealed class SupervisorMachine : StateMachine
             case Look when _order is not null && !Phase.IsDecided():
                 LookForGone();
                 break;
-            case ConfirmationsDue when !Phase.IsDecided():
+            case SumConfirmations.Due when !Phase.IsDecided():
                 OnConfirmationsDue();
                 break;
             case BlobProtocol.Stored stored when stored.Name == _collected?.Name:
@@ -139,7 +142,7 @@ public sealed class SupervisorMachine : StateMachine
     {
         switch (message)
         {
-            case RoundProtocol.Ready ready when _ready is not null && _state.CanDrop(ready.Hospital):
+            case RoundProtocol.Ready ready when IsAsking && _state.CanDrop(ready.Hospital):
                 _ready = _ready.Add(ready.Hospital);
                 ContinueIfSettled();
                 break;
@@ -156,11 +159,11 @@ public sealed class SupervisorMachine : StateMachine
                 ContinueIfSettled();
                 break;
             case RoundProtocol.SumApplied applied:
-                _applied.Add(applied.Hospital);
+                _confirmations.Add(applied.Hospital);
                 FinishIfConfirmed();
                 break;
             case RoundProtocol.ModelUnknown unknown when IsSecure && IsAboutThisRound(unknown.Claim):
-                _proofs.Prove(unknown.Claim, unknown.Hospital, ToldByHonest);
+                _proofs.Prove(unknown.Claim, unknown.Hospital, ConvincingHospitals);
                 break;
             case RoundProtocol.ModelSigned signed:
                 _proofs.Receive(signed);
@@ -175,8 +178,8 @@ public sealed class SupervisorMachine : StateMachine
             case SupervisionProtocol.HospitalOut dropped:
                 Drop(dropped);
                 break;
-            case SupervisionProtocol.LedgersShown shown when _hub.Identity is { Roster: var roster }:
-                _shown = _shown.Remember(_shown.NewsIn(shown.Heads, roster));
+            case SupervisionProtocol.LedgersShown shown:
+                _ledgers.Remember(shown.Heads);
                 break;
             case SupervisionProtocol.SessionAdvanced advanced:
                 if (TryRecord(_state.DecideSession(advanced.Fixed, Now)))
@@ -204,7 +207,7 @@ public sealed class SupervisorMachine : StateMachine
     }
 
     private bool IsTraining(HospitalId hospital) =>
-        Phase == RoundPhase.Training && _ready is null && HospitalSet.Holds(_state.Cohort, hospital);
+        Phase == RoundPhase.Training && !IsAsking && HospitalSet.Holds(_state.Cohort, hospital);
 
     private bool MayBeQueued(HospitalId hospital) => IsTraining(hospital) && Plan.Model.Kind == ModelKind.External
         && _state.CanDrop(hospital) && !_trained.Contains(hospital);
@@ -267,7 +270,7 @@ public sealed class SupervisorMachine : StateMachine
             case RoundPhase.Aborted:
                 var (at, number, why, dropped) = _state.Abort!;
                 var failed = new SupervisionProtocol.RoundFailed(_id, number, why, dropped);
-                Effects.Send(Peer.Parent, failed with { At = at, Ledgers = ListLedgers() });
+                Effects.Send(Peer.Parent, failed with { At = at, Ledgers = _ledgers.ListHeads(_state) });
                 break;
         }
     }
@@ -319,7 +322,7 @@ public sealed class SupervisorMachine : StateMachine
     {
         if (Phase != RoundPhase.Training)
             return;
-        if (_ready is null)
+        if (!IsAsking)
         {
             if (IsSecure && HaveAllAnswered(_trained))
                 EndTraining();
@@ -353,7 +356,7 @@ public sealed class SupervisorMachine : StateMachine
 
     private void OnDeadline()
     {
-        if (_ready is not null)
+        if (IsAsking)
             EndUnready();
         else if (IsSecure)
             EndTraining();
@@ -365,7 +368,7 @@ public sealed class SupervisorMachine : StateMachine
     private void LookForGone()
     {
         var gone = _state.NotAwaited(_hub.Hospitals.IsGone, SurvivorsNeeded);
-        if (IsSecure && Phase == RoundPhase.Training && _ready is null)
+        if (IsSecure && Phase == RoundPhase.Training && !IsAsking)
         {
             if (gone.Length > 0 && HaveAllAnswered(_trained.Union(gone)))
                 EndTraining();
@@ -401,14 +404,14 @@ public sealed class SupervisorMachine : StateMachine
     {
         detail = PeerText.Safe(detail);
         // If too few hospitals are ready, the job's end names the refusals.
-        if (_ready is null && _state.CanDrop(hospital))
+        if (!IsAsking && _state.CanDrop(hospital))
             LogDropout(new Rounds.Dropout(hospital, Phase, reason, detail) { Number = number });
         _state = _state.Drop(hospital, reason, detail, number);
         Effects.Send(_aggregator.Peer, new SupervisionProtocol.GiveUp(_id, hospital));
         ContinueIfSettled();
     }
 
-    // The connection's log says once that a hospital is away. The job's log says once that it refuses.
+    // Skips an absent hospital, because its connection logs that. Skips a refusal that an earlier round has logged.
     private void LogDropout(Rounds.Dropout dropout)
     {
         var isKnown = _order!.Refusals.Any(known =>
@@ -433,7 +436,8 @@ public sealed class SupervisorMachine : StateMachine
         var keys = roster.HashKeys(_state.Cohort);
         var spec = RoundCode.SpecOf(
             Plan, _id, _state.PlanHash, StateHash, _order!.PreviousSum, _state.Cohort, keys, Code);
-        var (session, journal) = (spec.SessionId(), _state.Session);
+        var session = spec.SessionId();
+        var journal = _state.Session;
         if (journal.Any(known => known.Session != session))
         {
             EndForNewMembers();
@@ -500,26 +504,20 @@ public sealed class SupervisorMachine : StateMachine
     {
         if (_opened is null || Phase.IsDecided())
             return;
-        if (!IsSecure || _applied.Count >= ToldByHonest)
+        if (!IsSecure || _confirmations.Count >= ConvincingHospitals)
             Finish(_opened);
-        else if (_sumBytesSent is null)
-            AwaitConfirmations();
-    }
-
-    private void AwaitConfirmations()
-    {
-        _sumBytesSent = _hub.Hospitals.CountSumBytesSent(_id.Job);
-        Effects.StartTimer(new ConfirmationsDue(), _order!.Plan.SecureAggregation.PhaseDeadline);
+        else if (!_confirmations.AreAwaited)
+            _confirmations.Await(_order!.Plan.SecureAggregation.PhaseDeadline);
     }
 
     // The download of a large sum may take longer than the deadline, as long as it makes progress.
     private void OnConfirmationsDue()
     {
-        if (_hub.Hospitals.CountSumBytesSent(_id.Job) != _sumBytesSent)
-            AwaitConfirmations();
+        if (_confirmations.HasDownloadAdvanced())
+            _confirmations.Await(_order!.Plan.SecureAggregation.PhaseDeadline);
         else
-            Abort(FaultNumber.SecaggTooFew, $"The sum is open, but only {_applied.Count} hospitals confirmed the next "
-                + $"model. {RoundWords.RaisePhaseDeadline}");
+            Abort(FaultNumber.SecaggTooFew, $"The sum is open, but only {_confirmations.Count} hospitals confirmed "
+                + $"the next model. {RoundWords.RaisePhaseDeadline}");
     }
 
     private void Finish(SupervisionProtocol.SumOpened opened)
@@ -537,15 +535,8 @@ public sealed class SupervisorMachine : StateMachine
             _id, sum, opened.SumHash, _state.Survivors, [.. _state.Dropped.Values], _state.OpenedAt, _state.BytesUp,
             metrics)
         {
-            Ledgers = ListLedgers(),
+            Ledgers = _ledgers.ListHeads(_state),
         });
-    }
-
-    // In a secure session, the hospitals' keys carry the heads. The session has checked their signatures.
-    private ImmutableArray<SignedLedgerHead> ListLedgers()
-    {
-        var adverts = _state.Session.OfType<AggregationEvent.KeysFixed>().SelectMany(keys => keys.Adverts);
-        return _shown.Remember(adverts.Select(advert => advert.Ledger).OfType<SignedLedgerHead>()).Of(_state.Cohort);
     }
 
     private void Abort(FaultNumber number, string reason)
@@ -570,25 +561,12 @@ public sealed class SupervisorMachine : StateMachine
     {
         // After a committed round with plain sums, hospitals have nothing to delete and need no RoundClosed. In a job
         // with noise, send it anyway: it carries the heads of the other hospitals' ledgers.
-        var ledgers = (IsSecure ? [] : ListLedgers()).ToLookup(head => head.Hospital);
-        if (IsSecure || committed is null || ledgers.Count > 0)
-            SendReceipts(new RoundProtocol.RoundClosed(_id, committed), ledgers);
+        var ledgers = IsSecure ? [] : _ledgers.ListHeads(_state);
+        if (IsSecure || committed is null || !ledgers.IsEmpty)
+            _ledgers.SendReceipts(new RoundProtocol.RoundClosed(_id, committed), _state.Cohort, ledgers);
         // If the survivor set was too small, no event names the stored sum.
         if ((_state.Accumulator ?? _collected?.Name) is { } accumulator)
             Effects.Send(Peer.Blobs, new BlobProtocol.Remove(BlobProtocol.ModelsOf.Sums(_id.Job).Journal, accumulator));
         Effects.Stop(Peer.Self);
-    }
-
-    private void SendReceipts(RoundProtocol.RoundClosed receipt, ILookup<HospitalId, SignedLedgerHead> ledgers)
-    {
-        foreach (var hospital in _state.Cohort)
-        {
-            if (ledgers.Count > 0)
-            {
-                var watched = LedgerWitness.Watched(hospital, _hub.Identity!.Roster.Hospitals);
-                receipt = receipt with { Ledgers = [.. watched.SelectMany(other => ledgers[other])] };
-            }
-            Effects.Tell(hospital, receipt);
-        }
     }
 }
