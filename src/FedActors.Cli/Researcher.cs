@@ -65,10 +65,11 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         try
         {
             var end = await FollowAsync(job, cancel);
-            return $"{end["stage"]}" == "done" ? job : throw new FaultException(
-                JobCommands.ChooseExitCode(end), new Fault(FaultNumber.JobFailed,
-                    $"Job '{job}' has {end["stage"]}: {end["reason"]}", "",
-                    "Correct the cause, then run the command again. A changed job needs a new name."));
+            if ($"{end["stage"]}" == "done")
+                return job;
+            throw new FaultException(JobCommands.ChooseExitCode(end), new Fault(FaultNumber.JobFailed,
+                $"Job '{job}' has {end["stage"]}: {end["reason"]}", "",
+                "Correct the cause, then run the command again. A changed job needs a new name."));
         }
         catch (OperationCanceledException)
         {
@@ -108,12 +109,14 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         }
     }
 
-    // She computes the study's hash herself. So the hub cannot make her sign a job for another study.
+    // The study's hash is computed on this machine. So the hub cannot get a job signed for another study.
     private async Task<SignedStudy> FetchStudyAsync(string name, CancellationToken cancel)
     {
         var shown = await OperatorCommands.AnswerAsync(hub, new OperatorRequest.ShowStudy(name), cancel);
         var study = shown["signed"].Deserialize<SignedStudy>(StudyJson.Options);
-        return study?.Plan.Name == name ? study : throw new FaultException(ExitCode.VerificationFailed, new Fault(
+        if (study?.Plan.Name == name)
+            return study;
+        throw new FaultException(ExitCode.VerificationFailed, new Fault(
             FaultNumber.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
     }
 }

@@ -34,7 +34,8 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
     public static JobSubmission Of(string text, string path, Func<TrainerProgram, Digest> versionOf)
     {
         text = IncludeDictionary(text, path);
-        var (file, faults) = (JobFile.Of(text, path, []), new List<Fault>());
+        var file = JobFile.Of(text, path, []);
+        var faults = new List<Fault>();
         var plan = file.Read(faults);
         if (file.Finished is { } finished)
             return Include(finished, file, plan, versionOf);

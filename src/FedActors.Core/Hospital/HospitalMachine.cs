@@ -99,7 +99,7 @@ public sealed class HospitalMachine : StateMachine
 
     private protected override void React(object input, Peer sender)
     {
-        NoticeRosterAndDay();
+        CheckApprovalsIfOutdated();
         switch (input)
         {
             case RoundProtocol.RoundOffered offer:
@@ -176,7 +176,7 @@ public sealed class HospitalMachine : StateMachine
     }
 
     // A person can be revoked, and a study can end, while nobody writes a file at this hospital.
-    private void NoticeRosterAndDay()
+    private void CheckApprovalsIfOutdated()
     {
         if (_site.Studies is null)
             return;
@@ -213,7 +213,10 @@ public sealed class HospitalMachine : StateMachine
     private void AskInbox(StudyProtocol.IQuestion question, Peer hub)
     {
         if (_inbox is null)
-            Effects.Add(new StartInbox(_inbox = new Peer.Child("studies")));
+        {
+            _inbox = new Peer.Child("studies");
+            Effects.Add(new StartInbox(_inbox));
+        }
         Effects.Forward(_inbox, question, hub);
     }
 
@@ -258,7 +261,7 @@ public sealed class HospitalMachine : StateMachine
             outcome.Discard();
     }
 
-    // What was not written was never sent. Leave all rounds, or the hub waits for those messages.
+    // The write has failed, so its messages were not sent. Leave all rounds, or the hub waits for those messages.
     private void Abandon(string reason)
     {
         Effects.Error("The journal of {Hospital} refused a write: {Reason}", Id, reason);
@@ -316,7 +319,10 @@ public sealed class HospitalMachine : StateMachine
         if (ledger.Charge(request, limit, Now) is LedgerDecision.Refused)
             return false;
         foreach (var other in others.Where(other => !ledger.HasCharged(other)).ToArray())
-            ledger = (ledger.Charge(other, limit, Now) as LedgerDecision.Accepted)?.Next ?? ledger;
+        {
+            if (ledger.Charge(other, limit, Now) is LedgerDecision.Accepted accepted)
+                ledger = accepted.Next;
+        }
         return ledger.Charge(request, limit, Now) is LedgerDecision.Refused;
     }
 
@@ -339,7 +345,10 @@ public sealed class HospitalMachine : StateMachine
     internal void Compute(MaskingTask task)
     {
         if (_masker is null)
-            Effects.Add(new StartMasker(_masker = new Peer.Child("masker")));
+        {
+            _masker = new Peer.Child("masker");
+            Effects.Add(new StartMasker(_masker));
+        }
         Effects.Send(_masker, task);
     }
 

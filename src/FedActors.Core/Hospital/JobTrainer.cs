@@ -13,7 +13,7 @@ using FedActors.Core.Studies;
 namespace FedActors.Core.Hospital;
 
 /// <summary>
-/// One job's way to a hospital's patients: it opens them, and runs each <see cref="HospitalRound"/>. It reads data and
+/// Opens a hospital's patients for one job, and runs each <see cref="HospitalRound"/>. This class reads data and
 /// charges the ledger, so its host gives it a thread of its own, and one task at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
@@ -61,7 +61,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The round ended before the training finished.</summary>
     public sealed record Cancelled(RoundProtocol.RoundOffered Offer) : Result(Offer);
 
-    /// <summary>An unforeseen exception before patients were looked at.</summary>
+    /// <summary>An unexpected exception before any patient was read.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record Failed(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
 
@@ -71,7 +71,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>Whether the log gets a line for each charge.</summary>
     public bool IsVerbose { get; init; }
 
-    /// <summary>Returns who hears how far the training of a round is; null for nobody.</summary>
+    /// <summary>Returns the receiver of a round's progress; null if there is none.</summary>
     public Func<RoundId, IProgress<TrainingProgress>?> Watch { get; init; } = _ => null;
 
     /// <summary>Checks the round, charges the ledger, makes the update and records it.</summary>
@@ -98,9 +98,11 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             if (task.Permit is not null)
                 privacy = privacy with { JobDelta = task.Offer.Plan.Privacy.Delta };
         }
-        if (!task.Offer.AsksOnly && BeginJob(task) is { } objection)
+        if (task.Offer.AsksOnly)
+            return CheckLedger(task, privacy);
+        if (BeginJob(task) is { } objection)
             return new Unapproved(task.Offer, objection);
-        return task.Offer.AsksOnly ? CheckLedger(task, privacy) : await TrainAsync(task, readiness, privacy);
+        return await TrainAsync(task, readiness, privacy);
     }
 
     /// <summary>Frees the job's patients. The next task opens them again.</summary>
@@ -192,11 +194,13 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
 
     private async ValueTask<Result> TrainAsync(Train task, Readiness readiness, RoundPrivacy? privacy)
     {
-        var (id, step) = (task.Offer.Id, task.Round.Step);
-        var (plan, training) = (step.Plan, step.Plan.Training);
+        var id = task.Offer.Id;
+        var step = task.Round.Step;
+        var plan = step.Plan;
+        var training = step.Plan.Training;
         if (training.Algorithm == Algorithm.Scaffold && task.Round.Model.StateLength != task.Round.Model.Length)
             throw new InvalidOperationException("The offered model lacks SCAFFOLD's control variate.");
-        var (kept, own) = training.KeepsOwnState ? OwnFor(task) : (OwnState.Empty, []);
+        var (kept, own) = training.KeepsOwnState ? LoadOwnState(task) : (OwnState.Empty, []);
         var code = task.Round.Code;
         UpdateBuffers.Settle(task.Round.Model.Bytes);                           // the last round's model and sum
         var update = UpdateBuffers.Rent(HospitalRound.BytesOf(plan, code));
@@ -228,7 +232,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             UpdateBuffers.Return(update);
             return new Cancelled(task.Offer);
         }
-        if (training.KeepsOwnState && Keep(task.Offer, kept.Trained(id.Round, own)) is { } failure)
+        if (training.KeepsOwnState && SaveOwnState(task.Offer, kept.Trained(id.Round, own)) is { } failure)
         {
             UpdateBuffers.Return(update);
             return new StateNotKept(task.Offer, failure);
@@ -236,7 +240,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         return Release(task, update);
     }
 
-    // This is the only way of an update to the machine, and so out of the hospital.
+    // Every update passes here before it leaves the hospital. So the release record misses none.
     private Result Release(Train task, byte[] update)
     {
         var fault = TryRecord(
@@ -265,9 +269,10 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     }
 
     // The hospital's own values as of the last round that counted, and the state that contains them.
-    private (OwnState Kept, double[] Own) OwnFor(Train task)
+    private (OwnState Kept, double[] Own) LoadOwnState(Train task)
     {
-        var (plan, layout) = (task.Round.Step.Plan.Training, task.Round.Step.Plan.Model.Layout);
+        var plan = task.Round.Step.Plan.Training;
+        var layout = task.Round.Step.Plan.Model.Layout;
         var stored = site.Own!.Read(task.Offer.PlanHash) is { } bytes
             ? OwnState.FromBytes(bytes, plan.OwnLength(layout))
             : OwnState.Empty;
@@ -283,7 +288,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         return (kept, own);
     }
 
-    private string? Keep(RoundProtocol.RoundOffered offer, OwnState state)
+    private string? SaveOwnState(RoundProtocol.RoundOffered offer, OwnState state)
     {
         try
         {
@@ -323,7 +328,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
 
     private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {
-        var (limit, grant) = (ReadPrivacy()!.Policy.Lifetime, ledger.Grants.Last(grant => grant.Job == offer.Id.Job));
+        var limit = ReadPrivacy()!.Policy.Lifetime;
+        var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);
         Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this "
             + "job are left. All jobs together have spent epsilon {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),

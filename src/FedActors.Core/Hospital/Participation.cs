@@ -24,7 +24,7 @@ internal sealed class Participation : IDisposable
     private static readonly Fault PolicyUnusable = new(FaultNumber.PolicyUnusable,
         "This hospital's policy file has a fault, so it releases nothing.", "", "Ask its data officer.");
 
-    // The hub's word that a job is closed can get lost. So a silent job is freed after this time.
+    // The hub's JobClosed message can get lost. So a silent job is freed after this time.
     private static readonly TimeSpan LongestSilence = TimeSpan.FromHours(1);
 
     private readonly HospitalMachine _hospital;
@@ -33,10 +33,10 @@ internal sealed class Participation : IDisposable
     private readonly Queue<(object Message, Peer Sender)> _deferred = new();
     private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
     private ParticipationState _state;
-    private RoundId? _newest;                                                   // also counts questions and refusals
+    private RoundId? _newest;                                                   // offered, even if only asked or declined
     private RoundId? _lastUpdate;
-    private Request? _request;                                                  // the last one that was trained for
-    private Request? _question;                                                 // the trainer checks it now
+    private Request? _request;                                                  // the newest that began training
+    private Request? _question;                                                 // asks only; the trainer checks it now
     private RoundProtocol.Declined? _declined;
     private CancellationTokenSource _training = new();
     private byte[] _plain = [];                                                 // the encoded update of a plain sum
@@ -122,8 +122,9 @@ internal sealed class Participation : IDisposable
                 OnRoundClosed(closed.Id);
                 break;
             // Connections repeat messages. The job may have continued since.
-            case RoundProtocol.JobClosed closed when _newest?.IsBefore(closed.Id) != false:
-                Effects.Info("Job {Job} has ended or pauses. The last round for which {Hospital} made an update: {Round}",
+            case RoundProtocol.JobClosed closed when IsLaterThanAllOffers(closed.Id):
+                Effects.Info(
+                    "Job {Job} has ended or pauses. The last round for which {Hospital} made an update: {Round}",
                     Name, _hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
                 _hospital.Leave(this);
                 break;
@@ -140,7 +141,7 @@ internal sealed class Participation : IDisposable
         return true;
     }
 
-    /// <summary>The offered state is known to be the job's. Only now does the trainer see the job.</summary>
+    /// <summary>Gives the offer to the trainer. Call this only after the offered state is verified.</summary>
     public void Accept(Request request)
     {
         if (request.HasNoise && !TryReserve(request))
@@ -255,12 +256,16 @@ internal sealed class Participation : IDisposable
 
     public void Dispose() => EndAttempt();
 
-    private Request? FindOpenRequest() =>
-        _state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready
-            ? _request
-            : _question ?? _models.Pending;
+    private bool IsLaterThanAllOffers(RoundId id) => _newest is not { } newest || newest.IsBefore(id);
 
-    // The masker owns the session while it works. Whatever depends on the next model waits for that model.
+    private Request? FindOpenRequest()
+    {
+        if (_state.Phase is ParticipationPhase.Training or ParticipationPhase.Ready)
+            return _request;
+        return _question ?? _models.Pending;
+    }
+
+    // A session's messages wait while the masker works. Messages that need the next model wait until it is computed.
     private bool MustWait(object message) => message switch
     {
         FromCoordinator => _secure.IsBusy,
@@ -276,7 +281,7 @@ internal sealed class Participation : IDisposable
         var facts = GatherFacts(offer, site);
         var answer = _state.Answer(offer, facts);
         LogOffer(offer, answer);
-        if (answer is not OfferAnswer.NotInvited && _newest?.IsBefore(offer.Id) != false)
+        if (answer is not OfferAnswer.NotInvited && IsLaterThanAllOffers(offer.Id))
             _newest = offer.Id;
         switch (answer)
         {
@@ -314,7 +319,7 @@ internal sealed class Participation : IDisposable
         return answer as OfferAnswer.Decline;
     }
 
-    // Once an update is on its way, the sum itself must hear that the hospital leaves. The next offer gets the reason.
+    // If the update is on its way, withdraw from the sum. The hub then learns the reason with its next offer.
     private void Leave(Request open, OfferAnswer.Decline objection)
     {
         var isOnItsWay = open.IsSecure ? _secure.Session is not null : _state.Phase == ParticipationPhase.Ready;
@@ -406,7 +411,8 @@ internal sealed class Participation : IDisposable
         Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, FaultNumber.MembersDiffer));
     }
 
-    // Otherwise two jobs could both hear "ready", and each could get the last budget of some hospitals.
+    // Reserves the budget before the hospital says "ready". Otherwise two jobs could each get the last budget of some
+    // hospitals, and neither could run.
     private bool TryReserve(Request request)
     {
         var charge = HospitalRound.Price(request.Round.Restate(request.Offer));
@@ -487,7 +493,8 @@ internal sealed class Participation : IDisposable
         if (plan.IsSum)
             return plan.HasOwnSettings ? PeerText.Safe(plan.Analysis) : "statistics";
         var method = $"{EnumText.Of(plan.Model.Kind)} by {EnumText.Of(plan.Training.Algorithm)}";
-        return $"{method}, {(plan.IsExactFit ? "at most " : "")}{plan.Training.Rounds} rounds";
+        var limit = plan.IsExactFit ? "at most " : "";
+        return $"{method}, {limit}{plan.Training.Rounds} rounds";
     }
 
     private void Decline(RoundProtocol.RoundOffered offer, Peer sender, OfferAnswer.Decline answer)

@@ -116,7 +116,8 @@ public readonly record struct ParticipationState
             return Refuse(FaultNumber.HospitalUnfit,
                 "The job asks for secure sums, and this hospital has no key for them "
                     + "(job.secure-aggregation.enabled).");
-        var (invited, least) = (offer.Cohort.Length, RoundCode.LeastCohort(plan, offer.Cohort.Length));
+        var invited = offer.Cohort.Length;
+        var least = RoundCode.LeastCohort(plan, offer.Cohort.Length);
         if (offer.Plan.SecureAggregation.Enabled && invited < least)
             return Refuse(FaultNumber.SecaggWeakParameters,
                 $"{invited} hospitals are invited, and a secure sum of this job needs {least}.");

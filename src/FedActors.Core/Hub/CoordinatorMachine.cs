@@ -216,7 +216,8 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void OpenAttempt(RunningJob job, Invitation.Ready invited)
     {
-        var (id, cohort) = (_state.Next, invited.Cohort);
+        var id = _state.Next;
+        var cohort = invited.Cohort;
         var round = job.Run.PlanRound(job.State, cohort);
         var rules = round.Step.Plan.CohortRules;
         if (invited.NeedsAll)
@@ -250,7 +251,8 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void Fold(SupervisionProtocol.RoundEnded ended)
     {
-        var (job, round) = (_job!, _attempt!.Round);
+        var job = _job!;
+        var round = _attempt!.Round;
         UpdateBuffers.Settle(job.State.Weights.Bytes);
         _attempt = _attempt with { Ended = ended };
         try
@@ -279,7 +281,8 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void EvaluateOrCommit()
     {
-        var (step, plan) = (_attempt!.Round.Step, _job!.Plan);
+        var step = _attempt!.Round.Step;
+        var plan = _job!.Plan;
         var isDue = step.Iteration % plan.Evaluation.Every == 0 || step.Iteration == plan.LastRound;
         if (step.Iteration == 0 || !isDue || !_hub.HasEvaluator)
         {
@@ -300,7 +303,8 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void Commit(Metrics? metrics)
     {
-        var (ended, next) = (_attempt!.Ended!, _attempt.Next!);
+        var ended = _attempt!.Ended!;
+        var next = _attempt.Next!;
         var record = DescribeRound(_attempt.Round, ended, next, metrics);
         Record(((Decision<FederationEvent>.Accepted)_state.DecideCommit(record, Now, ended.Ledgers)).Events);
         _refusals = _refusals.RemoveRange(record.Included);
@@ -332,7 +336,7 @@ public sealed class CoordinatorMachine : StateMachine
         var plan = _attempt!.Round.Step.Plan;
         RecordFailure(failed);
         Fault? end = null;
-        // Whoever submits a job again may have removed the cause of an earlier failure.
+        // A failure from before the job was submitted again does not count: its cause may be gone.
         if (failed.At < _job!.SubmittedAt)
             _refusals = [];
         else

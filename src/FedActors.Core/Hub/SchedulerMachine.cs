@@ -11,7 +11,7 @@ using FedActors.Core.Studies;
 namespace FedActors.Core.Hub;
 
 /// <summary>
-/// Keeps a hub's studies and jobs, and obeys people. Jobs run side by side: each unfinished job has its own
+/// Keeps a hub's studies and jobs, and carries out people's commands. Each unfinished job has its own
 /// <see cref="JobLauncher"/> and its own coordinator, and waits for no other job. An ended job is only a record in the
 /// state. Messages: <see cref="Scheduling"/>.
 /// </summary>
@@ -106,12 +106,12 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                 _byChild.GetValueOrDefault(sender)?.OnReport(report, sender);
                 break;
             default:
-                Obey(input, sender);
+                OnCommand(input, sender);
                 break;
         }
     }
 
-    private void Obey(object command, Peer sender)
+    private void OnCommand(object command, Peer sender)
     {
         switch (command)
         {
@@ -141,11 +141,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                 Pause(pause, sender);
                 break;
             case Scheduling.Resume resume:
-                const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
-                if (!TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
-                    break;
-                Effects.Info("Job {Job} is resumed", resume.Job);
-                _launchers[resume.Job].AskHospitals();
+                Resume(resume, sender);
                 break;
             case Scheduling.Suspend suspend:
                 Suspend(suspend, sender);
@@ -192,7 +188,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     {
         if (_launchers.Count == 0)
             Effects.Repeat(new Look(), LookInterval);
-        var launcher = _launchers[job] = new JobLauncher(this, job, isNew);
+        var launcher = new JobLauncher(this, job, isNew);
+        _launchers[job] = launcher;
         launcher.AskHospitals();
         return launcher;
     }
@@ -200,7 +197,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     private void BeginWaitingJobs()
     {
         var running = _launchers.Values.Count(launcher => launcher.IsActive);
-        // Jobs with noise begin one look apart. So all hospitals give their last budget to the same job.
+        // Only one job with noise begins in each call. So all hospitals give their last budget to the same job.
         var hasNoisyBegun = false;
         foreach (var launcher in _launchers.Values.Where(launcher => !launcher.IsActive).ToArray())
         {
@@ -295,6 +292,15 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
             return;
         Effects.Warn("Job {Job} is paused until it is resumed: {Reason}", pause.Job, pause.Reason);
         _launchers[pause.Job].Interrupt($"An operator paused the job: {pause.Reason}");
+    }
+
+    private void Resume(Scheduling.Resume resume, Peer sender)
+    {
+        const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
+        if (!TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
+            return;
+        Effects.Info("Job {Job} is resumed", resume.Job);
+        _launchers[resume.Job].AskHospitals();
     }
 
     private void Suspend(Scheduling.Suspend asked, Peer sender)

@@ -11,7 +11,7 @@ namespace FedActors.Core.Hub;
 /// <summary>
 /// The hub's half of the <see cref="StudyProtocol"/>. It asks a hospital each second while something waits for that
 /// hospital, and asks all hospitals when a person wants to know. An idle hub asks nothing. The answers are in memory
-/// only, because the hospitals hold the truth.
+/// only, because the hospitals keep the decisions.
 /// </summary>
 internal sealed class StudyRelay(SchedulerMachine scheduler)
 {
@@ -27,7 +27,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<HospitalId, Partner> _partners = [];
-    private readonly List<Visitor> _visitors = [];
+    private readonly List<WaitingPerson> _waiting = [];
     private long _questions;
     private bool _isPolling;
 
@@ -67,7 +67,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     {
         var hospitals = scheduler.State.Studies.SelectMany(study => study.Plan.Hospitals).Distinct().Where(IsAttached);
         var awaited = hospitals.ToDictionary(hospital => hospital, hospital => Ask(hospital).Asked);
-        Admit(new Visitor(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: false));
+        AddWaiting(new WaitingPerson(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: false));
     }
 
     /// <summary>Asks the hospitals, and then tells a person about the datasets.</summary>
@@ -76,7 +76,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var awaited = Hospitals.Members.Where(IsAttached).ToDictionary(hospital => hospital, _ => 0L);
         foreach (var hospital in awaited.Keys)
             Effects.Tell(hospital, new DatasetsWanted());
-        Admit(new Visitor(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: true));
+        AddWaiting(new WaitingPerson(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: true));
     }
 
     public void OnAnswered(Answered answered)
@@ -98,19 +98,19 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         if (hasRelayed)
             Ask(hospital);
         else if (answered.Number == partner.Asked || answered.Answers.All(answer => answer.Verdict != Verdict.Unknown))
-            Dismiss(hospital, visitor => !visitor.WantsDatasets && answered.Number >= visitor.Awaited[hospital]);
+            MarkAnswered(hospital, person => !person.WantsDatasets && answered.Number >= person.Awaited[hospital]);
     }
 
     public void OnDatasets(DatasetsListed listed)
     {
         FindPartner(listed.Hospital).Datasets = listed.Datasets;
-        Dismiss(listed.Hospital, visitor => visitor.WantsDatasets);
+        MarkAnswered(listed.Hospital, person => person.WantsDatasets);
     }
 
     public void OnPoll()
     {
         _isPolling = false;
-        AnswerVisitors();
+        AnswerPeople();
         var awaited = ListAwaited();
         foreach (var hospital in awaited.Where(IsAttached))
         {
@@ -120,7 +120,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             partner.Relayed.Clear();
             Ask(hospital);
         }
-        if (awaited.Count > 0 || _visitors.Count > 0 || scheduler.Unfinished.Any())
+        if (awaited.Count > 0 || _waiting.Count > 0 || scheduler.Unfinished.Any())
             KeepPolling();
     }
 
@@ -184,27 +184,26 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         return true;
     }
 
-    private void Admit(Visitor visitor)
+    private void AddWaiting(WaitingPerson person)
     {
-        _visitors.Add(visitor);
-        AnswerVisitors();
+        _waiting.Add(person);
+        AnswerPeople();
         KeepPolling();
     }
 
-    private void Dismiss(HospitalId hospital, Func<Visitor, bool> isAnswered)
+    private void MarkAnswered(HospitalId hospital, Func<WaitingPerson, bool> isAnswered)
     {
-        foreach (var visitor in _visitors.Where(visitor => visitor.Awaited.ContainsKey(hospital)
-            && isAnswered(visitor)))
-            visitor.Awaited.Remove(hospital);
-        AnswerVisitors();
+        foreach (var person in _waiting.Where(person => person.Awaited.ContainsKey(hospital) && isAnswered(person)))
+            person.Awaited.Remove(hospital);
+        AnswerPeople();
     }
 
-    private void AnswerVisitors()
+    private void AnswerPeople()
     {
-        foreach (var visitor in _visitors.Where(one => one.Awaited.Count == 0 || one.Until <= scheduler.Now).ToArray())
+        foreach (var person in _waiting.Where(one => one.Awaited.Count == 0 || one.Until <= scheduler.Now).ToArray())
         {
-            _visitors.Remove(visitor);
-            Effects.Send(visitor.Asker, visitor.WantsDatasets ? DescribeDatasets() : DescribeStudies());
+            _waiting.Remove(person);
+            Effects.Send(person.Asker, person.WantsDatasets ? DescribeDatasets() : DescribeStudies());
         }
     }
 
@@ -235,7 +234,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     /// <summary>A person who waits for new answers.</summary>
     /// <param name="Awaited">The number of the question that each hospital still has to answer.</param>
-    private sealed record Visitor(
+    private sealed record WaitingPerson(
         Peer Asker, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
 
     /// <summary>What one hospital was asked, and what it has said.</summary>

@@ -18,7 +18,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Data.Programs;
 
 /// <summary>Trains models with a hospital's own program. One call at a time.</summary>
-public sealed partial class ProgramTrainer : ITrainer
+public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
 {
     // A program that is asked to end may still save its own files.
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
@@ -46,6 +46,7 @@ public sealed partial class ProgramTrainer : ITrainer
     private string? _open;                                                      // the task that the process works on
     private Task _ending = Task.CompletedTask;
     private Task _cleaning = Task.CompletedTask;
+    private Task _group = Task.CompletedTask;                                   // the training of the current group
     private (WeakReference Model, TaskFiles Files)? _last;                      // a large model is not kept for this
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
@@ -56,7 +57,10 @@ public sealed partial class ProgramTrainer : ITrainer
         TrainerProgram program, PatientFolder patients, string folder, Action<string> log, TimeProvider? clock = null)
     {
         clock ??= TimeProvider.System;
-        (_program, _all, _patients, _log) = (program, patients, patients, log);
+        _program = program;
+        _all = patients;
+        _patients = patients;
+        _log = log;
         _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
         _jobs = new JobFolders(_folder, clock, log);
         _idle = clock.CreateTimer(
@@ -69,15 +73,18 @@ public sealed partial class ProgramTrainer : ITrainer
     public IReadOnlyList<string> WhatIsNotEnforced() => WhatIsNotEnforced(_program);
 
     /// <inheritdoc cref="WhatIsNotEnforced()"/>
-    public static IReadOnlyList<string> WhatIsNotEnforced(TrainerProgram program) =>
-        program.Command.IsEmpty
-            ? [$"The hospital itself starts the training program '{program.Name}'. "
-                + "The node does not know which code runs, and does not limit what this code reads, writes or sends."]
-        : !Sandbox.IsHere
-            ? [$"The training program '{program.Name}' is not isolated, because bubblewrap (bwrap) is missing or does "
-                + "not work here. The program can use the network, and can read and change all that the node's user "
-                + "can: keys, privacy ledger, other patients. On Linux, install bubblewrap and allow user namespaces."]
-        : [];
+    public static IReadOnlyList<string> WhatIsNotEnforced(TrainerProgram program)
+    {
+        if (program.Command.IsEmpty)
+            return [$"The hospital itself starts the training program '{program.Name}'. "
+                + "The node does not know which code runs, and does not limit what this code reads, writes or sends."];
+        if (!Sandbox.IsHere)
+            return [$"The training program '{program.Name}' is not isolated, because bubblewrap (bwrap) is missing or "
+                + "does not work here. The program can use the network, and can read and change all that the node's "
+                + "user can: keys, privacy ledger, other patients. On Linux, install bubblewrap and allow user "
+                + "namespaces."];
+        return [];
+    }
 
     /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
     public Action<FaultException>? Failed { get; init; }
@@ -118,6 +125,15 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <summary>For tests: the GPUs to use instead of this machine's, and the folder of their locks.</summary>
     internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
 
+    /// <inheritdoc cref="TrainerProgram.TrainsNetworks"/>
+    internal bool TrainsNetworks => _program.TrainsNetworks;
+
+    /// <inheritdoc />
+    public int Patients => _patients.Trained;
+
+    // Only set in a trainer for one group: the log that is kept if the group fails.
+    private string? KeptLog { get; init; }
+
     private bool IsAttached => _program.Command.IsEmpty;
 
     /// <summary>Ends the programs that a killed node has left running.</summary>
@@ -133,7 +149,9 @@ public sealed partial class ProgramTrainer : ITrainer
     /// <inheritdoc />
     public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {
-        (_job, _table, _unreadable) = (job, null, 0);
+        _job = job;
+        _table = null;
+        _unreadable = 0;
         var misfit = HasAccepted(job) ? null : await AcceptAsync(job);
         var isPrivate = job.Privacy.Mode != PrivacyMode.Off;
         try
@@ -188,10 +206,10 @@ public sealed partial class ProgramTrainer : ITrainer
                 + $"They are left out. The program's log names them: {LogFile}.");
         _unreadable = unreadable;
         // Otherwise the hub would think that this hospital has trained.
-        return unreadable > 0 && result.Patients == 0
-            ? throw new FaultException(new Fault(FaultNumber.NoImageEncoded, "No training image can be read.",
-                _program.Where, $"The program's log says why: {LogFile}."))
-            : result;
+        if (unreadable > 0 && result.Patients == 0)
+            throw new FaultException(new Fault(FaultNumber.NoImageEncoded, "No training image can be read.",
+                _program.Where, $"The program's log says why: {LogFile}."));
+        return result;
     }
 
     /// <inheritdoc />
@@ -202,7 +220,7 @@ public sealed partial class ProgramTrainer : ITrainer
         var job = _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
         if (HasNobody(job))
             return new ProgramTest(job, _patients.HeldOut).Read(null, null);
-        if (_last is not { } last || last.Model.Target != MemoryOf(model))
+        if (_last is not { } last || last.Model.Target != FindArray(model))
             return await RunAsync(
                 new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job, _patients), stop);
         try
@@ -216,6 +234,50 @@ public sealed partial class ProgramTrainer : ITrainer
             Failed?.Invoke(fault);
             throw fault;
         }
+    }
+
+    /// <inheritdoc />
+    /// <remarks>Only for FedActors' own program for networks. The hospital draws the patients and adds the noise. The
+    /// node cannot check the sum: it trusts the program, which the hospital installed.</remarks>
+    public async ValueTask ClippedSumAsync(
+        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
+        CancellationToken stop)
+    {
+        var job = _job is { Model.IsUnknownProgram: false } known
+            ? known
+            : throw new InvalidOperationException("Nobody knows whether this program clips patients.");
+        var weights = new byte[job.Model.Element.Size() * model.Length];
+        job.Model.Element.Write(model.Span, weights);
+        var only = new PatientTask(_patients.RowsOf(patients.Span), clip);
+        await RunAsync(new TrainingTask(job, 0, weights, 0), only,
+            files => files.ReadSum(job.Model.Layout, sum.Span), stop);
+    }
+
+    /// <summary>What the network sees in some images, for people at the hospital or in a simulation.</summary>
+    /// <param name="heldOut">Numbers of held-out rows, from 0.</param>
+    public async Task<IReadOnlyList<SeenImage>> ShowAsync(
+        ReadOnlyMemory<byte> model, IEnumerable<int> heldOut, CancellationToken stop)
+    {
+        var only = new PatientTask([.. heldOut.Select(row => new[] { _patients.TrainedRows + row })], Clip: null);
+        return await RunAsync(new TrainingTask(_job!, 0, model, 0), only, files => files.ReadImages(), stop);
+    }
+
+    /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
+    /// </summary>
+    public Task<(Predictions Predictions, IReadOnlyList<SeenImage> Pictures)> TestAndDrawAsync(
+        ReadOnlyMemory<byte> model, CancellationToken stop) => RunAsync(
+        new TrainingTask(_job!, 0, model, 0), new PatientTask([], Clip: null),
+        files => (files.ReadPredictions(_job!, _patients), files.ReadImages()), stop);
+
+    /// <inheritdoc />
+    /// <remarks>Each group gets a new folder and new processes, so the program knows of no other group. A program can
+    /// leave files that nobody can delete. The proof is in src/FedActors.Core/Rounds/GroupTraining.md.</remarks>
+    /// <exception cref="FaultException">The group has no result.</exception>
+    public async ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
+        either.Token.ThrowIfCancellationRequested();
+        await (_group = TrainAloneAsync(task, group, update, either.Token));
     }
 
     /// <inheritdoc />
@@ -238,6 +300,75 @@ public sealed partial class ProgramTrainer : ITrainer
     // Most programs fail without training patients, and the count of failures would tell of this hospital. With noise,
     // the program must run all the same, because it may add the noise.
     private bool HasNobody(JobPlan job) => _patients.Trained == 0 && job.Privacy.Mode == PrivacyMode.Off;
+
+    private async Task TrainAloneAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
+    {
+        var patients = _all.Of(task.Job.Model, isPrivate: true).GroupOf(group, task.Job.Privacy.Groups!.Value)
+            .WithFiles();
+        if (patients.Trained == 0)
+        {
+            update.Span.Clear();
+            return;
+        }
+        if (IsAttached)
+        {
+            // The hospital started the program for all groups. WhatIsNotEnforced() says so.
+            _patients = patients;
+            _table = null;
+            await _jobs.DeleteAsync(task.Job);
+            try
+            {
+                await TrainAsync(task, update, stop);
+            }
+            finally
+            {
+                await _jobs.DeleteAsync(task.Job);
+            }
+            return;
+        }
+        await RestAsync();
+        var groups = Directory.CreateDirectory(Path.Combine(_folder, WorkFolder.Groups));
+        foreach (var left in groups.EnumerateDirectories())                     // of a node that crashed
+            await AloneIn(left.FullName).ClearAsync(keepsLog: false);
+        await using var alone = AloneIn(Path.Combine(groups.FullName, Path.GetRandomFileName()));
+        var hasResult = false;
+        try
+        {
+            if ((await alone.PrepareAsync(task.Job, stop)).Fault is { } fault)
+                throw new FaultException(fault);
+            await alone.TrainAsync(task, update, stop);
+            hasResult = true;
+        }
+        finally
+        {
+            await alone.ClearAsync(keepsLog: !hasResult);
+        }
+
+        ProgramTrainer AloneIn(string folder) =>
+            new(_version!.Program, patients, folder, _log) { Failed = Failed, Gpus = Gpus, KeptLog = LogFile };
+    }
+
+    // Ends the program at once, and deletes whatever it could write.
+    private async Task ClearAsync(bool keepsLog)
+    {
+        _process ??= ProgramProcess.Find(_folder);
+        End("", isFriendly: false);
+        await _ending;
+        await _cleaning;
+        _line?.Dispose();
+        try
+        {
+            var log = Path.Combine(_folder, ProgramProcess.LogFile);
+            if (keepsLog && File.Exists(log))
+                File.Copy(log, KeptLog!, overwrite: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The disk is full. The result of the group does not depend on this.
+        }
+        if (!await Leftovers.DeleteAsync(_folder))
+            _log($"The folder of a group of patients cannot be deleted: {_folder}. Delete it yourself.");
+    }
 
     private async Task CleanAsync(Func<Task> clean)
     {
@@ -370,7 +501,8 @@ public sealed partial class ProgramTrainer : ITrainer
         _last = null;
         if (_process is null && !IsAttached && ProgramProcess.Find(_folder) is { } left)
         {
-            (_process, _open) = (left, files.IsThere ? id : "another");         // an earlier node started it
+            _process = left;                                                    // an earlier node started it
+            _open = files.IsThere ? id : "another";
             left.Watch(_program);
         }
         try
@@ -379,7 +511,8 @@ public sealed partial class ProgramTrainer : ITrainer
                 await WorkAsync(task, only, id, files, stop);
             var result = read(files);
             _line?.Commit(id);
-            (_last, _open) = ((new WeakReference(MemoryOf(task.Model)), files), null);
+            _last = (new WeakReference(FindArray(task.Model)), files);
+            _open = null;
             if (_program.Gpus > 0)
                 End("The task is done.");                                       // the next job may need the GPU
             return result;
@@ -402,7 +535,8 @@ public sealed partial class ProgramTrainer : ITrainer
         End("The job has no further task.");
         await _ending;
         await _cleaning;
-        (_table, _last) = (null, null);
+        _table = null;
+        _last = null;
         if (!IsAttached && _group.IsCompleted)
             await WorkFolder.DeleteGroupsAsync(_folder);
         await WorkFolder.DeletePatientsAsync(_folder, IsAttached);
@@ -413,7 +547,8 @@ public sealed partial class ProgramTrainer : ITrainer
     // patients.
     private async Task<Digest> WritePatientsAsync()
     {
-        var (file, plan) = (Path.Combine(_folder, WorkFolder.PatientsNameFile), $"{PlanHash.Of(_job!)}");
+        var file = Path.Combine(_folder, WorkFolder.PatientsNameFile);
+        var plan = $"{PlanHash.Of(_job!)}";
         if (!File.Exists(file) || !File.ReadAllText(file).StartsWith(plan, StringComparison.Ordinal))
         {
             await ForgetJobAsync();
@@ -426,7 +561,7 @@ public sealed partial class ProgramTrainer : ITrainer
     }
 
     // The array that holds a model. HospitalRound evaluates the very model that it trained on.
-    private static byte[]? MemoryOf(ReadOnlyMemory<byte> model) =>
+    private static byte[]? FindArray(ReadOnlyMemory<byte> model) =>
         MemoryMarshal.TryGetArray(model, out var part) ? part.Array : null;
 
     // At a node, the message does not repeat what the program wrote.
@@ -446,25 +581,10 @@ public sealed partial class ProgramTrainer : ITrainer
         _line ??= new ProgramLine(_folder, isLocal: !IsAttached);
         var process = IsAttached ? null : await StartAsync(task.Job, id, stop);
         _open = id;
-        _line.Give(id, new
-        {
-            type = "task",
-            task = id,
-            job = task.Job.ShortName,
-            round = task.Round,
-            seed = (uint)task.Seed,
-            folder = $"{ProgramProcess.Tasks}/{id}",
-            result = $"{ProgramProcess.Results}/{id}",
-            classes = task.Job.Model.Classes,
-            data = ProgramProcess.Data,
-            jobFolder = JobFolders.Name(task.Job),
-            settings = ProgramSetting.ToJson(task.Job.Model.Settings),
-            plan = PlanOf(task.Job),
-            clip = only?.Clip,
-            show = only is { Clip: null },
-        });
+        _line.Give(id, TaskMessage.Create(task, only, id));
         await DeleteOthersAsync(id);                                          // takes time, so the program begins first
-        var (moved, since) = ((ProgramMessage?)null, Environment.TickCount64);
+        ProgramMessage? moved = null;
+        var since = Environment.TickCount64;
         while (!files.IsDone)
         {
             var hasExited = process?.HasExited == true;                         // before the next look at the result
@@ -476,7 +596,10 @@ public sealed partial class ProgramTrainer : ITrainer
                 if (progress is { Done: { } done, Total: { } total })
                     task.Progress?.Report(new TrainingProgress(done, total));
                 if (HasMoved(moved, progress))
-                    (moved, since) = (progress, Environment.TickCount64);
+                {
+                    moved = progress;
+                    since = Environment.TickCount64;
+                }
             }
             // At first the program also needs time to start.
             if (Environment.TickCount64 - since > (moved is null ? 2 : 1) * _program.Patience.TotalMilliseconds)

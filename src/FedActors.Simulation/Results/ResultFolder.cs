@@ -26,7 +26,7 @@ public sealed class ResultFolder(string path)
     public void WriteModel(IReadOnlyList<RoundLine> rounds, TrainedModel model)
     {
         WriteModel(model);
-        Write("rounds.jsonl", Encoding.UTF8.GetBytes(TextOf(rounds)));
+        Write("rounds.jsonl", Encoding.UTF8.GetBytes(FormatRounds(rounds)));
     }
 
     /// <summary>Writes a model in all its formats.</summary>
@@ -49,13 +49,13 @@ public sealed class ResultFolder(string path)
         var earlier = ListOwnFiles(withModel: result.ModelSha256 is null);
         foreach (var (name, table) in tables)
         {
-            if (File.Exists(PathOf(name)) && !earlier.Contains(name) && !Holds(table))
+            if (File.Exists(Locate(name)) && !earlier.Contains(name) && !Holds(table))
                 throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                     $"The folder holds '{name}', which is not from a result.", path,
                     "Give another folder with --out."));
         }
-        earlier.ForEach(name => TryDelete(PathOf(name)));
-        TryDelete(PathOf(SignatureFile.Name));
+        earlier.ForEach(name => TryDelete(Locate(name)));
+        TryDelete(Locate(SignatureFile.Name));
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
@@ -91,7 +91,7 @@ public sealed class ResultFolder(string path)
     public void DeleteResult()
     {
         foreach (var name in ListOwnFiles(withModel: false).Append("result.json").Append(SignatureFile.Name))
-            File.Delete(PathOf(name));
+            File.Delete(Locate(name));
     }
 
     /// <summary>Writes the report of a model. For a simulation, also writes <c>summary.json</c>.</summary>
@@ -111,7 +111,7 @@ public sealed class ResultFolder(string path)
         ProtectSimulation();
         WriteResult(patients.Result);
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(patients)));
-        return PathOf("report.html");
+        return Locate("report.html");
     }
 
     /// <summary>Writes the result of an analysis with a formula or a prediction, and its report.</summary>
@@ -124,7 +124,7 @@ public sealed class ResultFolder(string path)
         foreach (var figure in Figures.List(paper.Result))
             Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(paper)));
-        return PathOf("report.html");
+        return Locate("report.html");
     }
 
     /// <summary>
@@ -136,8 +136,8 @@ public sealed class ResultFolder(string path)
     {
         try
         {
-            using var file = new StreamWriter(PathOf("rounds.jsonl"), append: !isFirst);
-            file.Write(TextOf(rounds));
+            using var file = new StreamWriter(Locate("rounds.jsonl"), append: !isFirst);
+            file.Write(FormatRounds(rounds));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -150,11 +150,9 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3007: the results exist but cannot be read.</exception>
     public (RunSummary Summary, ImmutableArray<RoundLine> Rounds)? Read()
     {
-        if (!File.Exists(PathOf("summary.json")) || !File.Exists(PathOf("report.html")))
+        if (!File.Exists(Locate("summary.json")) || !File.Exists(Locate("report.html")))
             return null;
-        var summary = Read("summary.json", text => SchemaOf(text) is { } schema && schema != RunSummary.CurrentSchema
-            ? throw Unreadable("summary.json", $"another version of FedActors wrote them ({schema})")
-            : JsonSerializer.Deserialize<RunSummary>(text, ResultJson.Indented)!);
+        var summary = Read("summary.json", ParseSummary);
         var rounds = Read("rounds.jsonl", text => text
             .Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => JsonSerializer.Deserialize<RoundLine>(line, ResultJson.Compact)!)
@@ -165,7 +163,7 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">FA-3003: the folder holds a simulated training.</exception>
     public void ProtectSimulation()
     {
-        if (File.Exists(PathOf("summary.json")))
+        if (File.Exists(Locate("summary.json")))
             throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", path, "Give another folder with --out."));
     }
@@ -174,17 +172,17 @@ public sealed class ResultFolder(string path)
     private bool Holds(ResultTable table)
     {
         var name = CsvTables.NameFile(table);
-        return File.Exists(PathOf(name)) && Read(name, text => CsvTables.HasHeader(text, table));
+        return File.Exists(Locate(name)) && Read(name, text => CsvTables.HasHeader(text, table));
     }
 
     // The files that belong to the result in this folder.
     private List<string> ListOwnFiles(bool withModel)
     {
-        if (!File.Exists(PathOf("result.json")))
+        if (!File.Exists(Locate("result.json")))
             return [];
         try
         {
-            var result = JobResult.Parse(File.ReadAllBytes(PathOf("result.json")));
+            var result = JobResult.Parse(File.ReadAllBytes(Locate("result.json")));
             var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
             files.AddRange(Figures.List(result).Select(NameFile));
             if (withModel && result.ModelSha256 is not null)
@@ -200,24 +198,27 @@ public sealed class ResultFolder(string path)
 
     private static string NameFile(Figure figure) => $"{figure.Name}.svg";
 
-    private static string TextOf(IEnumerable<RoundLine> rounds) =>
+    private static string FormatRounds(IEnumerable<RoundLine> rounds) =>
         string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, ResultJson.Compact) + "\n"));
 
-    // Other versions have other keys, so the schema is read first.
-    private static string? SchemaOf(string summary)
+    private RunSummary ParseSummary(string text)
     {
-        using var json = JsonDocument.Parse(summary);
-        return json.RootElement.TryGetProperty("schema", out var schema) ? schema.GetString() : null;
+        // Other versions have other keys, so the schema is read first.
+        using var json = JsonDocument.Parse(text);
+        var schema = json.RootElement.TryGetProperty("schema", out var value) ? value.GetString() : null;
+        if (schema is not null && schema != RunSummary.CurrentSchema)
+            throw Unreadable("summary.json", $"another version of FedActors wrote them ({schema})");
+        return JsonSerializer.Deserialize<RunSummary>(text, ResultJson.Indented)!;
     }
 
-    private string PathOf(string name) => Path.Combine(path, name);
+    private string Locate(string name) => Path.Combine(path, name);
 
     private void Write(string name, byte[] content) => Write(name, file => file.Write(content));
 
     private void Write(string name, Action<Stream> write)
     {
         // The temporary file is in the same folder, because a rename is atomic only there.
-        var temporary = PathOf($".{name}.{Environment.ProcessId}.tmp");
+        var temporary = Locate($".{name}.{Environment.ProcessId}.tmp");
         try
         {
             Directory.CreateDirectory(path);
@@ -226,13 +227,13 @@ public sealed class ResultFolder(string path)
                 write(file);
                 file.Flush(flushToDisk: true);
             }
-            File.Move(temporary, PathOf(name), overwrite: true);
+            File.Move(temporary, Locate(name), overwrite: true);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             TryDelete(temporary);
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
-                $"A result could not be written: {failure.Message}", PathOf(name),
+                $"A result could not be written: {failure.Message}", Locate(name),
                 "Free space, or choose another folder with --out. Then run the same command again. A simulation "
                     + "continues after its last committed round."));
         }
@@ -254,7 +255,7 @@ public sealed class ResultFolder(string path)
     {
         try
         {
-            return parse(File.ReadAllText(PathOf(name)));
+            return parse(File.ReadAllText(Locate(name)));
         }
         catch (JsonException failure)
         {
@@ -268,5 +269,5 @@ public sealed class ResultFolder(string path)
 
     private FaultException Unreadable(string name, string why) => new(ExitCode.Failed, new Fault(
         FaultNumber.ResultUnreadable, $"The results of a finished run cannot be read: {why}.",
-        PathOf(name), "Choose another folder with --out, or start over with --fresh."));
+        Locate(name), "Choose another folder with --out, or start over with --fresh."));
 }
