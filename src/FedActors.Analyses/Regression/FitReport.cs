@@ -3,7 +3,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
-using MathNet.Numerics.Distributions;
 
 namespace FedActors.Analyses.Regression;
 
