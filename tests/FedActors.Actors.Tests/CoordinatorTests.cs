@@ -268,7 +268,7 @@ public sealed class CoordinatorTests : ActorTest
 
         public ImmutableHashSet<HospitalId> Away { get; init; } = [];
 
-        public string? AbsenceOf(HospitalId hospital) => Away.Contains(hospital) ? "away" : null;
+        public string? ExplainAbsence(HospitalId hospital) => Away.Contains(hospital) ? "away" : null;
 
         public HospitalId[] Asked(int attempt) => [.. Told
             .Where(told => told.Message is RoundProtocol.RoundOffered offer && offer.Id.Attempt == attempt)

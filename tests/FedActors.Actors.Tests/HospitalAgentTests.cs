@@ -36,7 +36,7 @@ public sealed class HospitalAgentTests : ActorTest
         agent.Tell(Offer, TestActor);
         var uploads =
             new UploadCollection(
-                new ModularSum(32, RoundCode.Of(Plan, round: 1, Sites.Length, Features + 1).Bytes), Offer.Cohort);
+                new ModularSum(32, RoundCode.Choose(Plan, round: 1, Sites.Length, Features + 1).Bytes), Offer.Cohort);
 
         var first = uploads.Accept(ExpectMsg<RoundProtocol.UpdateChunk>());
         Assert.That(first, Is.EqualTo(new UploadStep.Continues(RoundProtocol.ChunkBytes)));

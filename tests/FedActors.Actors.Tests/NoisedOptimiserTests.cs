@@ -55,7 +55,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
         }).ToArray();
         for (var round = 1; round <= Rounds; round++)
         {
-            var code = RoundCode.Of(plan, round, sites.Length, plan.UpdateLength);
+            var code = RoundCode.Choose(plan, round, sites.Length, plan.UpdateLength);
             var offer = new RoundProtocol.RoundOffered(
                 new RoundId(plan.Name, round, 1), plan, PlanHash.Of(plan), global.Hash, Cohort);
             var sum = new ModularSum(plan.SecureAggregation.RingBits, code.Bytes);

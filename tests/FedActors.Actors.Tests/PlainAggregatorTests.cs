@@ -67,7 +67,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
         const int values = 4_000_000;
         var aggregator = Begin(new Spread(TestActor), values);
         ReceiveN(Cohort.Length);
-        var bytes = RoundCode.Of(Plan, round: 1, Cohort.Length, values).Bytes;
+        var bytes = RoundCode.Choose(Plan, round: 1, Cohort.Length, values).Bytes;
         foreach (var hospital in Cohort[..3])
             aggregator.Tell(new RoundProtocol.UpdateChunk(
                 Id, hospital, 0, bytes, Digest.Of("update"u8), new(new byte[RoundProtocol.ChunkBytes])));
@@ -85,7 +85,7 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
     {
         const int values = 4_000_000;
         var aggregator = Begin(new Spread(TestActor), values);
-        var bytes = RoundCode.Of(Plan, round: 1, Cohort.Length, values).Bytes;
+        var bytes = RoundCode.Choose(Plan, round: 1, Cohort.Length, values).Bytes;
         void Send(HospitalId hospital, int offset) => aggregator.Tell(new RoundProtocol.UpdateChunk(
             Id, hospital, offset, bytes, default, new(new byte[Math.Min(RoundProtocol.ChunkBytes, bytes - offset)])));
         Send(Cohort[0], 0);
@@ -123,14 +123,14 @@ public sealed class PlainAggregatorTests : VirtualTimeTest
         var aggregator = Sys.ActorOf(PlainAggregator.Props(hub));
         var offer = new RoundProtocol.RoundOffered(Id, Plan, PlanHash.Of(Plan), Digest.Of("model"u8), Cohort);
         aggregator.Tell(new SupervisionProtocol.BeginCollecting(
-            Id, RoundCode.Of(Plan, round: 1, Cohort.Length, values), offer,
+            Id, RoundCode.Choose(Plan, round: 1, Cohort.Length, values), offer,
             ImmutableDictionary<HospitalId, int>.Empty));
         return aggregator;
     }
 
     private static void Upload(IActorRef aggregator, HospitalId hospital)
     {
-        var code = RoundCode.Of(Plan, round: 1, Cohort.Length, 5);
+        var code = RoundCode.Choose(Plan, round: 1, Cohort.Length, 5);
         var update = new byte[code.Bytes];
         code.Encode(new double[code.Values], 10, update);
         aggregator.Tell(new RoundProtocol.UpdateChunk(Id, hospital, 0, update.Length, Digest.Of(update), new(update)));

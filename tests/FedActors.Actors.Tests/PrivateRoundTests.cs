@@ -148,7 +148,7 @@ public sealed class PrivateRoundTests : ActorTest
         };
 
     private static Core.Aggregation.FixedPointCode CodeOf(JobPlan plan) =>
-        RoundCode.Of(plan, 1, 5, plan.UpdateLength);
+        RoundCode.Choose(plan, 1, 5, plan.UpdateLength);
 
     private JobTrainer.Result Run(JobPlan plan, HospitalSite site, int round = 1)
     {

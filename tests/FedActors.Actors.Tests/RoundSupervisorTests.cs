@@ -82,7 +82,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     [Test]
     public void A_plain_update_with_an_impossible_weight_constant_or_count_costs_only_its_sender([Range(0, 3)] int word)
     {
-        var code = RoundCode.Of(Plan, round: 1, Cohort.Length, updateLength: 5);
+        var code = RoundCode.Choose(Plan, round: 1, Cohort.Length, updateLength: 5);
         Open();
         Send(Cohort[0], update =>
         {
@@ -290,7 +290,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
             Plans.Small(minimum: 3, algorithm: Algorithm.Median, deadline: TimeSpan.FromSeconds(60), patients: 40);
         var supervisor = _coordinator.ChildActorOf(RoundSupervisor.Props(Id, plan.Cohort, Hub()));
         _coordinator.Send(supervisor, Order with { Plan = plan, PlanHash = PlanHash.Of(plan) });
-        var code = RoundCode.SingleOf(RoundCode.Of(plan, round: 1, Cohort.Length, updateLength: 5));
+        var code = RoundCode.ForSingleUpdates(RoundCode.Choose(plan, round: 1, Cohort.Length, updateLength: 5));
         foreach (var hospital in Cohort)
         {
             var bytes = new byte[code.Bytes];
@@ -339,7 +339,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
     {
         var probe = _hospitals[hospital];
         probe.FishForMessage<RoundProtocol.RoundOffered>(_ => true);
-        var code = RoundCode.Of(Plan, round: 1, Cohort.Length, updateLength: 5);
+        var code = RoundCode.Choose(Plan, round: 1, Cohort.Length, updateLength: 5);
         var update = new byte[code.Bytes];
         code.Encode(new double[code.Values], 10, update);
         update = spoil?.Invoke(update) ?? update;

@@ -469,7 +469,7 @@ public sealed class InProcessFederationTests
         var server = NextGlobalModel.For(plan);
         var own = sites.ToDictionary(
             site => site, _ => LocalRound.FirstOwn(plan.Training, model, new double[model.Layout.Length]));
-        var code = RoundCode.Of(plan, round: 1, sites.Length, plan.UpdateLength);
+        var code = RoundCode.Choose(plan, round: 1, sites.Length, plan.UpdateLength);
         var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();
         for (var round = 1; round <= plan.Training.Rounds; round++)

@@ -51,8 +51,8 @@ public sealed class OwnAnalysisTests : ActorTest
     {
         var round = _run.PlanRound(State.Empty, [.. Five]);
 
-        Assert.That(RoundCode.ThresholdsOf(Job, 5).MinSurvivors, Is.EqualTo(4));
-        Assert.That(RoundCode.ThresholdsOf(round.Step.Plan, 5).MinSurvivors, Is.EqualTo(5));
+        Assert.That(RoundCode.ChooseThresholds(Job, 5).MinSurvivors, Is.EqualTo(4));
+        Assert.That(RoundCode.ChooseThresholds(round.Step.Plan, 5).MinSurvivors, Is.EqualTo(5));
     }
 
     [Test]

@@ -13,7 +13,7 @@ internal static class PrivacySection
             plan = plan with { Clip = 1, DerivesClip = true };
         CheckProfiles(reader.Section("profiles"));
         var mode = reader.IsFaulty("mode") ? (PrivacyMode?)null : plan.Mode;
-        foreach (var fault in JobPrivacy.OfPrivacy(plan with { Mode = mode ?? PrivacyMode.Off }).ToArray())
+        foreach (var fault in JobPrivacy.CheckPrivacy(plan with { Mode = mode ?? PrivacyMode.Off }).ToArray())
             if (!reader.IsFaulty(fault.Where))
                 reader.Report(fault.Number, fault.What, fault.Where, fault.Fix);
         reader.Done();

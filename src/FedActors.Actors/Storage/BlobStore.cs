@@ -176,14 +176,14 @@ public sealed class BlobStore : ReceiveActor
 
     // This runs in the same transaction as the write to the blobs. So a server that refuses a former leader's write
     // also refuses this one.
-    private static void AddModel(DbConnection connection, ModelsOf models, Digest newest)
+    private static void AddModel(DbConnection connection, OwnedBlobs models, Digest newest)
     {
         connection.Execute("INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
             ("@journal", models.Journal), ("@name", newest));
         DeleteOtherModels(connection, models with { Needed = models.Needed.Add(newest) });
     }
 
-    private static void DeleteOtherModels(DbConnection connection, ModelsOf models)
+    private static void DeleteOtherModels(DbConnection connection, OwnedBlobs models)
     {
         using var command =
             connection.Command("SELECT sha256 FROM models WHERE journal = @journal", ("@journal", models.Journal));

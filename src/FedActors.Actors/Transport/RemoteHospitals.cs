@@ -43,9 +43,9 @@ public sealed class RemoteHospitals(
         _heard.TryGetValue(hospital, out var last) && last.At != default ? last.At : null;
 
     /// <summary>Whether a round can invite the hospital now.</summary>
-    public bool IsAttached(HospitalId hospital) => AbsenceOf(hospital) is null;
+    public bool IsAttached(HospitalId hospital) => ExplainAbsence(hospital) is null;
 
-    public string? AbsenceOf(HospitalId hospital) =>
+    public string? ExplainAbsence(HospitalId hospital) =>
         !HospitalSet.Holds(Members, hospital) ? "no member any more"
         : Suspended.Contains(hospital) ? "suspended"
         : !_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience ? "away"

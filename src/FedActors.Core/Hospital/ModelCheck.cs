@@ -64,7 +64,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         var start = offer.Id.Round == 1 ? offer.Plan.Start : null;
         var claim = start is null ? request.Claim : ModelClaim.OfStart(start.Value);
         var signers = claim.SignersAmong(proven.Signatures, request.Site.Security!.Roster);
-        var needed = RoundCode.ThresholdsOf(offer.Plan, offer.Cohort.Length).Corrupt + 1;
+        var needed = RoundCode.ChooseThresholds(offer.Plan, offer.Cohort.Length).Corrupt + 1;
         if (signers >= needed)
             Trust(request);
         else if (start is not null)

@@ -33,7 +33,7 @@ internal sealed class Participation : IDisposable
     private readonly Queue<(object Message, Peer Sender)> _deferred = new();
     private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
     private ParticipationState _state;
-    private RoundId? _newest;                                                   // offered, even if only asked or declined
+    private RoundId? _newest;                                                   // also if only asked, or declined
     private RoundId? _lastUpdate;
     private Request? _request;                                                  // the newest that began training
     private Request? _question;                                                 // asks only; the trainer checks it now
@@ -47,7 +47,7 @@ internal sealed class Participation : IDisposable
         _hospital = hospital;
         Name = name;
         LastHeard = hospital.Now;
-        _state = ParticipationState.Of(hospital.Id);
+        _state = ParticipationState.Create(hospital.Id);
         _models = new ModelCheck(hospital, this);
         _secure = new SecureUpload(hospital, this);
         Witness = new ResultWitness(hospital);
@@ -313,7 +313,7 @@ internal sealed class Participation : IDisposable
         var site = _hospital.Site;
         // A session keeps the rule about its hospitals that it has begun with.
         var hasOtherRule = site.Security?.Policy.WithoutNoise != open.Site.Security?.Policy.WithoutNoise;
-        var answer = ParticipationState.Of(_hospital.Id).Answer(open.Offer, GatherFacts(open.Offer, site));
+        var answer = ParticipationState.Create(_hospital.Id).Answer(open.Offer, GatherFacts(open.Offer, site));
         if (answer is not OfferAnswer.Decline && hasOtherRule && open is { IsSecure: true, HasNoise: false })
             return new OfferAnswer.Decline(DropReason.Withdrew, "Its policy has changed during the attempt.");
         return answer as OfferAnswer.Decline;
@@ -378,7 +378,7 @@ internal sealed class Participation : IDisposable
             Updates = site.Updates,
         };
         if (offer.Plan.SecureAggregation.Enabled)
-            facts = facts with { Masked = _hospital.Ledger.LastOf(RoundCode.TrainingOf(offer.PlanHash)) };
+            facts = facts with { Masked = _hospital.Ledger.LastOf(RoundCode.NameTraining(offer.PlanHash)) };
         if (site.Privacy?.PolicyFault is not null)
             return facts with { Misfit = PolicyUnusable };
         try

@@ -63,7 +63,7 @@ public readonly record struct ParticipationState
 
     private ParticipationState(HospitalId hospital) => Hospital = hospital;
 
-    public static ParticipationState Of(HospitalId hospital) => new(hospital);
+    public static ParticipationState Create(HospitalId hospital) => new(hospital);
 
     public HospitalId Hospital { get; }
 

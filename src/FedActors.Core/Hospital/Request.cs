@@ -16,7 +16,7 @@ internal sealed record Request(RoundProtocol.RoundOffered Offer, RoundTask Round
 
     /// <summary>Names the offered state for its round.</summary>
     public ModelClaim Claim => field ??=
-        new ModelClaim(RoundCode.TrainingOf(Offer.PlanHash), Offer.Id.Round, State.Name(Offer.Findings, Offer.Model));
+        new ModelClaim(RoundCode.NameTraining(Offer.PlanHash), Offer.Id.Round, State.Name(Offer.Findings, Offer.Model));
 
     public bool IsSecure => Offer.Plan.SecureAggregation.Enabled;
 

@@ -210,7 +210,8 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
     private bool IsWhatWasOffered(RoundSpec spec)
     {
         var (offer, round, _, site) = _request!;
-        var expected = RoundCode.SpecOf(round.Step.Plan, offer.Id, offer.PlanHash, round.State.Hash, spec.PreviousSum,
+        var expected = RoundCode.PlanSession(
+            round.Step.Plan, offer.Id, offer.PlanHash, round.State.Hash, spec.PreviousSum,
             offer.Cohort, site.Security!.Roster.HashKeys(offer.Cohort), round.Code);
         return expected.SessionId() == spec.SessionId();
     }

@@ -22,7 +22,7 @@ public static class BlobProtocol
     public sealed record Put(Digest Name, ImmutableArray<byte> Bytes)
     {
         /// <summary>Set if the bytes are a model: its job, and the earlier models to keep.</summary>
-        public ModelsOf? Models { get; init; }
+        public OwnedBlobs? Models { get; init; }
     }
 
     /// <summary>
@@ -31,18 +31,18 @@ public static class BlobProtocol
     /// </summary>
     /// <param name="Journal">The job's journal. If another job has the same model, its bytes are kept.</param>
     /// <param name="Needed">The earlier models to keep.</param>
-    public sealed record ModelsOf(string Journal, ImmutableArray<Digest> Needed)
+    public sealed record OwnedBlobs(string Journal, ImmutableArray<Digest> Needed)
     {
         /// <summary>The running sums of a job. A new sum replaces all earlier ones.</summary>
-        public static ModelsOf Sums(string job) => new($"sums-{job}", []);
+        public static OwnedBlobs Sums(string job) => new($"sums-{job}", []);
 
         /// <summary>The findings of a job's state. They hold open sums.</summary>
-        public static ModelsOf Findings(string journal) => new($"findings-{journal}", []);
+        public static OwnedBlobs Findings(string journal) => new($"findings-{journal}", []);
     }
 
     /// <summary>Requester → store. Deletes the models that these owners no longer need, and gives the free space back
     /// to the file system. There is no answer.</summary>
-    public sealed record Prune(ImmutableArray<ModelsOf> Owners);
+    public sealed record Prune(ImmutableArray<OwnedBlobs> Owners);
 
     public sealed record Stored(Digest Name);
 
@@ -58,7 +58,7 @@ public static class BlobProtocol
 
     /// <summary>Requester → store. The owner no longer needs this blob. Unless another owner has it, the store deletes
     /// it during the next <see cref="Put"/>, or when the store stops. There is no answer.</summary>
-    /// <param name="Journal">The owner, as in <see cref="ModelsOf"/>.</param>
+    /// <param name="Journal">The owner, as in <see cref="OwnedBlobs"/>.</param>
     public sealed record Remove(string Journal, Digest Name);
 
     /// <summary>The database could not be read or written.</summary>

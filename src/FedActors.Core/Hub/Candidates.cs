@@ -16,21 +16,21 @@ internal sealed record Candidates(
 {
     /// <summary>For a job that tolerates absent hospitals.</summary>
     public Invitation Invite(JobPlan plan, int round) => Consent is { NeedsAll: true }
-        ? Invitation.OfStudy(Consent.Hospitals, Absence)
-        : Invitation.Of(plan, round, Members, Absence);
+        ? Invitation.InviteStudy(Consent.Hospitals, Absence)
+        : Invitation.Invite(plan, round, Members, Absence);
 
     /// <summary>For an exact job. It takes all hospitals that are not suspended and have not refused.</summary>
     /// <param name="first">The hospitals of the job's first sum; empty before that sum.</param>
     public Invitation InviteAll(JobPlan plan, ImmutableArray<HospitalId> first)
     {
         if (Consent is { NeedsAll: true } && (first.IsEmpty || first.SequenceEqual(Consent.Hospitals)))
-            return Invitation.OfStudy(Consent.Hospitals, Absence);
+            return Invitation.InviteStudy(Consent.Hospitals, Absence);
         if (!first.IsEmpty)
-            return Invitation.OfAll(plan, first, Absence);
+            return Invitation.InviteAll(plan, first, Absence);
         var willing = Members.RemoveAll(Suspended.Contains).RemoveRange(Consent?.Refusing ?? []);
         // If these are too few, the other message names the hospitals that are missing.
-        return Invitation.Of(plan, round: 1, willing, _ => null) is Invitation.Ready
-            ? Invitation.OfAll(plan, willing, Absence)
-            : Invitation.OfAll(plan, Members, Absence);
+        return Invitation.Invite(plan, round: 1, willing, _ => null) is Invitation.Ready
+            ? Invitation.InviteAll(plan, willing, Absence)
+            : Invitation.InviteAll(plan, Members, Absence);
     }
 }

@@ -160,7 +160,7 @@ public sealed class CoordinatorMachine : StateMachine
         // Only simulated hospitals share this memory with the hub. They may have lost the end of their journals.
         if (!_state.Rounds.IsEmpty)
         {
-            var claim = new ModelClaim(RoundCode.TrainingOf(_job!.PlanHash), _state.Next.Round, state.Hash);
+            var claim = new ModelClaim(RoundCode.NameTraining(_job!.PlanHash), _state.Next.Round, state.Hash);
             _hub.Models.Open(_name).Trust(claim);
         }
         OpenNext();

@@ -10,7 +10,7 @@ public interface IHospitalView
     ImmutableArray<HospitalId> Members => default;
 
     /// <summary>Why a round cannot invite this hospital now, such as "away". Null if it can.</summary>
-    string? AbsenceOf(HospitalId hospital) => null;
+    string? ExplainAbsence(HospitalId hospital) => null;
 
     /// <summary>
     /// Whether rounds continue without this hospital, because it is suspended, no longer a member, or away for longer
@@ -31,7 +31,8 @@ public interface IHospitalView
     long UpdateMemoryBytes => long.MaxValue;
 
     /// <summary>The hospital's connection, for operators.</summary>
-    Scheduling.HospitalView Describe(HospitalId hospital) => new(hospital, AbsenceOf(hospital) is null, null, null);
+    Scheduling.HospitalView Describe(HospitalId hospital) =>
+        new(hospital, ExplainAbsence(hospital) is null, null, null);
 
     /// <summary>How long an open round waits for an absent hospital.</summary>
     TimeSpan Patience => TimeSpan.Zero;

@@ -35,7 +35,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 
     private IHospitalView View => scheduler.Hub.Hospitals;
 
-    public IEnumerable<HospitalId> ListAttached() => Members.Where(hospital => View.AbsenceOf(hospital) is null);
+    public IEnumerable<HospitalId> ListAttached() => Members.Where(hospital => View.ExplainAbsence(hospital) is null);
 
     /// <summary>The members that are not suspended and have not refused the job.</summary>
     public ImmutableArray<HospitalId> ListWilling() =>
@@ -45,8 +45,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public bool HaveAnswered() => ListAttached().All(Consent.Answers.ContainsKey);
 
     /// <summary>Why no round can open now; null if one can.</summary>
-    public Invitation.Blocked? FindObstacle() =>
-        InviteWithout(hospital => View.AbsenceOf(hospital) ?? Consent.ExplainAbsence(hospital)) as Invitation.Blocked;
+    public Invitation.Blocked? FindObstacle() => InviteWithout(ExplainAbsence) as Invitation.Blocked;
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
     /// if it can still begin.</summary>
@@ -78,6 +77,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             .Select(one => $"{one} ({consent.ExplainAbsence(one)})");
         return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
     }
+
+    private string? ExplainAbsence(HospitalId hospital) =>
+        View.ExplainAbsence(hospital) ?? Consent.ExplainAbsence(hospital);
 
     private Invitation InviteWithout(Func<HospitalId, string?> absence)
     {

@@ -138,7 +138,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void Begin(JobPlan plan)
     {
         _phase = Phase.Asking;
-        Effects.Info("Job {Job} begins with {Attached} hospitals attached", plan.Name, Hospitals.ListAttached().Count());
+        Effects.Info("Job {Job} begins with {Attached} hospitals attached",
+            plan.Name, Hospitals.ListAttached().Count());
         if (HasNoise)
         {
             scheduler.AskForLedgers();

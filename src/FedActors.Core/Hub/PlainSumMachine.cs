@@ -76,7 +76,7 @@ public sealed class PlainSumMachine(HubContext hub) : StateMachine
                 GiveUp(giveUp.Hospital);
                 break;
             case Signal.Undelivered { Message: RoundProtocol.RoundOffered, Hospital: var absent }:
-                var why = hub.Hospitals.AbsenceOf(absent);
+                var why = hub.Hospitals.ExplainAbsence(absent);
                 Effects.Send(Peer.Parent, SupervisionProtocol.HospitalOut.NotThere(_task!.Id, absent, why));
                 GiveUp(absent);
                 break;
@@ -105,7 +105,7 @@ public sealed class PlainSumMachine(HubContext hub) : StateMachine
         _task = task;
         var cohort = task.Offer.Cohort;
         IUpdateSink sink = task.Robust is { } plan
-            ? _robust = new RobustCollection(plan, RoundCode.SingleOf(task.Code), SpoolFor(task))
+            ? _robust = new RobustCollection(plan, RoundCode.ForSingleUpdates(task.Code), SpoolFor(task))
             : new ModularSum(task.Code.RingBits, task.Code.Bytes) { Code = task.Code };
         _uploads = new UploadCollection(sink, cohort);
         var atOnce = Math.Max(LeastAtOnce, hub.Hospitals.UpdateMemoryBytes / (MemoryOfOne * sink.UpdateBytes));
@@ -131,7 +131,7 @@ public sealed class PlainSumMachine(HubContext hub) : StateMachine
     }
 
     private Stream? SpoolFor(SupervisionProtocol.BeginCollecting task) =>
-        (long)RoundCode.SingleOf(task.Code).Bytes * task.Offer.Cohort.Length > RobustMemoryBytes
+        (long)RoundCode.ForSingleUpdates(task.Code).Bytes * task.Offer.Cohort.Length > RobustMemoryBytes
             ? hub.CreateScratch()
             : null;
 
@@ -261,7 +261,7 @@ public sealed class PlainSumMachine(HubContext hub) : StateMachine
         var bytes = message.Accumulator.AsMemory();
         var parties = message.Survivors.Length;
         var sum = message.IsRobust
-            ? RoundCode.SingleOf(message.Code).Read(bytes, parties)
+            ? RoundCode.ForSingleUpdates(message.Code).Read(bytes, parties)
             : message.Code.Decode(bytes, parties);
         Effects.Send(Peer.Parent, sum is not null
             ? new SupervisionProtocol.SumOpened(message.Id, sum, Digest.Of(bytes.Span))

@@ -49,7 +49,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
     {
         var candidates = new Candidates(roster, _consent, hub.Hospitals.Suspended,
-            hospital => hub.Hospitals.AbsenceOf(hospital) ?? _consent?.ExplainAbsence(hospital));
+            hospital => hub.Hospitals.ExplainAbsence(hospital) ?? _consent?.ExplainAbsence(hospital));
         return Run.Limits.IsExact
             ? candidates.InviteAll(step.Plan, FixedHospitals ?? [])
             : candidates.Invite(step.Plan, step.Iteration);

@@ -470,10 +470,10 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     }
 
     // A job that has failed or was aborted can be submitted again. It then reads its start weights again.
-    private BlobProtocol.ModelsOf ListNeededStarts()
+    private BlobProtocol.OwnedBlobs ListNeededStarts()
     {
         var named = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start ?? job.GivenStart);
-        return new BlobProtocol.ModelsOf("starts", [.. named.OfType<Digest>(), .. _uploaded]);
+        return new BlobProtocol.OwnedBlobs("starts", [.. named.OfType<Digest>(), .. _uploaded]);
     }
 
     // A job that has failed or was aborted keeps its last state, because it continues from there if it is submitted
@@ -481,7 +481,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     private void DeleteStates(IEnumerable<ScheduledJob> jobs)
     {
         var done = jobs.Where(job => job.Stage == JobStage.Done)
-            .Select(job => BlobProtocol.ModelsOf.Findings(NameJournal(job.Name))).ToList();
+            .Select(job => BlobProtocol.OwnedBlobs.Findings(NameJournal(job.Name))).ToList();
         if (done.Count > 0)
             Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. done]));
     }

@@ -52,7 +52,7 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
     /// <summary>Decodes an open sum, or refuses a sum that is inconsistent.</summary>
     public static SupervisionProtocol.ISupervisionMessage Decode(
         SupervisionProtocol.BeginSession task, ReadOnlyMemory<byte> residues, int survivors, Digest hash) =>
-        RoundCode.Of(task.Spec).Decode(residues, survivors) is { } decoded
+        RoundCode.Derive(task.Spec).Decode(residues, survivors) is { } decoded
             ? new SupervisionProtocol.SumOpened(task.Id, decoded, hash)
             : new SupervisionProtocol.SumRefused(task.Id, FaultNumber.SecaggBadSum, "The open sum is inconsistent.");
 

@@ -41,7 +41,7 @@ public sealed class SignatureCollection(
     {
         if (_answers.ContainsKey(hospital) || view.IsGone(hospital))
             return false;
-        return view.AbsenceOf(hospital) is null || isAfterRestart || _answers.Count == 0;
+        return view.ExplainAbsence(hospital) is null || isAfterRestart || _answers.Count == 0;
     }
 
     private ResultAnswer ChooseAnswer(HospitalId hospital, Roster roster)

@@ -19,7 +19,7 @@ internal sealed class StateStore(string journal, ReactionBuilder effects)
     public void Save(State state, State committed, Action then)
     {
         var (findings, weights) = (state.Findings, state.Weights);
-        var oldFindings = BlobProtocol.ModelsOf.Findings(journal) with { Needed = [committed.Findings.Hash] };
+        var oldFindings = BlobProtocol.OwnedBlobs.Findings(journal) with { Needed = [committed.Findings.Hash] };
         Save(findings.Hash, findings.Bytes, oldFindings, () =>
             Save(weights.Hash, weights.ToBytes(), ListModels(committed), then));
     }
@@ -28,10 +28,10 @@ internal sealed class StateStore(string journal, ReactionBuilder effects)
     /// <param name="then">Gets the name of the result's blob.</param>
     public void SaveResult(string job, State last, JobResult result, Action<Digest> then)
     {
-        effects.Send(Peer.Blobs, new BlobProtocol.Prune([ListModels(last), BlobProtocol.ModelsOf.Sums(job)]));
+        effects.Send(Peer.Blobs, new BlobProtocol.Prune([ListModels(last), BlobProtocol.OwnedBlobs.Sums(job)]));
         var bytes = result.ToBytes();
         var name = Digest.Of(bytes);
-        Save(name, [.. bytes], new BlobProtocol.ModelsOf($"result-{journal}", []), () => then(name));
+        Save(name, [.. bytes], new BlobProtocol.OwnedBlobs($"result-{journal}", []), () => then(name));
     }
 
     /// <summary>Loads the state after a round.</summary>
@@ -51,9 +51,9 @@ internal sealed class StateStore(string journal, ReactionBuilder effects)
         awaited.Then(ImmutableCollectionsMarshal.AsArray(bytes)!);
     }
 
-    private BlobProtocol.ModelsOf ListModels(State state) => new(journal, [state.Weights.Hash, state.Kept.Hash]);
+    private BlobProtocol.OwnedBlobs ListModels(State state) => new(journal, [state.Weights.Hash, state.Kept.Hash]);
 
-    private void Save(Digest name, ImmutableArray<byte> bytes, BlobProtocol.ModelsOf kept, Action then)
+    private void Save(Digest name, ImmutableArray<byte> bytes, BlobProtocol.OwnedBlobs kept, Action then)
     {
         if (name == default || kept.Needed.Contains(name))
         {

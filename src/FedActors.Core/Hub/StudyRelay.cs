@@ -227,7 +227,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     // A suspended hospital gets no message either.
     private bool IsAttached(HospitalId hospital) =>
-        Hospitals.Members.Contains(hospital) && Hospitals.AbsenceOf(hospital) is null;
+        Hospitals.Members.Contains(hospital) && Hospitals.ExplainAbsence(hospital) is null;
 
     private Partner FindPartner(HospitalId hospital) =>
         _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new Partner());

@@ -66,12 +66,12 @@ public sealed class SupervisorMachine : StateMachine
     private Digest StateHash => State.Name(_order!.Findings, _state.Model);
 
     private FixedPointCode Code =>
-        field ??= RoundCode.Of(Plan, _order!.Step.Iteration, _state.Cohort.Length, Plan.UpdateLength);
+        field ??= RoundCode.Choose(Plan, _order!.Step.Iteration, _state.Cohort.Length, Plan.UpdateLength);
 
     private int SurvivorsNeeded => RoundCode.SurvivorsNeeded(Plan, _state.Cohort.Length);
 
     // One more than the hospitals that may be corrupt. So at least one of them is honest.
-    private int ConvincingHospitals => RoundCode.ThresholdsOf(Plan, _state.Cohort.Length).Corrupt + 1;
+    private int ConvincingHospitals => RoundCode.ChooseThresholds(Plan, _state.Cohort.Length).Corrupt + 1;
 
     public static string NameJournal(RoundId id) => $"round-{id.Job}-{id.Round}-{id.Attempt}";
 
@@ -123,7 +123,7 @@ public sealed class SupervisorMachine : StateMachine
                     [.. _state.Dropped.Values]));
                 break;
             case Signal.Undelivered { Message: RoundProtocol.RoundOffered, Hospital: var absent }:
-                Drop(SupervisionProtocol.HospitalOut.NotThere(_id, absent, _hub.Hospitals.AbsenceOf(absent)));
+                Drop(SupervisionProtocol.HospitalOut.NotThere(_id, absent, _hub.Hospitals.ExplainAbsence(absent)));
                 break;
             case Signal.Undelivered { Message: RoundProtocol.SignatureWanted wanted } undelivered:
                 _proofs.GiveUp(wanted.Claim, undelivered.Hospital);
@@ -187,7 +187,7 @@ public sealed class SupervisorMachine : StateMachine
                 break;
             case SupervisionProtocol.CollectionEnded ended:
                 _collected = ended;
-                var sums = BlobProtocol.ModelsOf.Sums(_id.Job);
+                var sums = BlobProtocol.OwnedBlobs.Sums(_id.Job);
                 Effects.Send(Peer.Blobs, new BlobProtocol.Put(ended.Name, ended.Accumulator) { Models = sums });
                 break;
             case SupervisionProtocol.SharesWanted:
@@ -214,7 +214,7 @@ public sealed class SupervisorMachine : StateMachine
 
     // Hospitals ask about this round's model, or about the start that the plan names.
     private bool IsAboutThisRound(ModelClaim claim) =>
-        claim == new ModelClaim(RoundCode.TrainingOf(_state.PlanHash), _id.Round, StateHash)
+        claim == new ModelClaim(RoundCode.NameTraining(_state.PlanHash), _id.Round, StateHash)
         || _order!.Plan.Start is { } start && claim == ModelClaim.OfStart(start);
 
     private void Open(SupervisionProtocol.OpenRound order)
@@ -434,7 +434,7 @@ public sealed class SupervisorMachine : StateMachine
             return;
         }
         var keys = roster.HashKeys(_state.Cohort);
-        var spec = RoundCode.SpecOf(
+        var spec = RoundCode.PlanSession(
             Plan, _id, _state.PlanHash, StateHash, _order!.PreviousSum, _state.Cohort, keys, Code);
         var session = spec.SessionId();
         var journal = _state.Session;
@@ -566,7 +566,8 @@ public sealed class SupervisorMachine : StateMachine
             _ledgers.SendReceipts(new RoundProtocol.RoundClosed(_id, committed), _state.Cohort, ledgers);
         // If the survivor set was too small, no event names the stored sum.
         if ((_state.Accumulator ?? _collected?.Name) is { } accumulator)
-            Effects.Send(Peer.Blobs, new BlobProtocol.Remove(BlobProtocol.ModelsOf.Sums(_id.Job).Journal, accumulator));
+            Effects.Send(Peer.Blobs,
+                new BlobProtocol.Remove(BlobProtocol.OwnedBlobs.Sums(_id.Job).Journal, accumulator));
         Effects.Stop(Peer.Self);
     }
 }

@@ -154,7 +154,7 @@ public sealed record HospitalRound(
     }
 
     private static UpdateCode ChooseCode(JobPlan plan, FixedPointCode code) =>
-        plan.Training.Robust is null ? code : RoundCode.SingleOf(code);
+        plan.Training.Robust is null ? code : RoundCode.ForSingleUpdates(code);
 
     private async ValueTask<RoundOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
     {

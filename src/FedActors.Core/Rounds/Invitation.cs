@@ -21,7 +21,7 @@ public abstract record Invitation
     /// <summary>Decides about the next round.</summary>
     /// <param name="members">The job's hospitals, sorted.</param>
     /// <param name="absence">Why a hospital cannot take part now, as "away"; null if it can.</param>
-    public static Invitation Of(
+    public static Invitation Invite(
         JobPlan plan, int round, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         var present = members.Where(hospital => absence(hospital) is null).ToHashSet();
@@ -35,19 +35,20 @@ public abstract record Invitation
     }
 
     /// <summary>Decides about a round of an exact job, which needs all of its hospitals.</summary>
-    /// <inheritdoc cref="Of" path="/param"/>
-    public static Invitation OfAll(JobPlan plan, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
+    /// <inheritdoc cref="Invite" path="/param"/>
+    public static Invitation InviteAll(
+        JobPlan plan, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         if (NameAbsent(members, absence) is { Length: > 0 } absent)
             return new Blocked(
                 FaultNumber.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
-        return Of(plan.NeedingAll(members), round: 1, members, absence);
+        return Invite(plan.NeedingAll(members), round: 1, members, absence);
     }
 
     /// <summary>Decides about a round under the rule same-hospitals.</summary>
     /// <param name="study">The study's hospitals, sorted.</param>
-    /// <inheritdoc cref="Of" path="/param"/>
-    public static Invitation OfStudy(ImmutableArray<HospitalId> study, Func<HospitalId, string?> absence)
+    /// <inheritdoc cref="Invite" path="/param"/>
+    public static Invitation InviteStudy(ImmutableArray<HospitalId> study, Func<HospitalId, string?> absence)
     {
         if (NameAbsent(study, absence) is not { Length: > 0 } absent)
             return new Ready(study, NeedsAll: true);

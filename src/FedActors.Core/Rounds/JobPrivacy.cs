@@ -163,15 +163,15 @@ public static class JobPrivacy
     {
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return [];
-        var ofStep = plan.IsSum ? OfSum(plan) : OfTraining(plan);
-        Fault[] faults = [.. OfPrivacy(plan.Privacy), .. OfRest(plan, cohort), .. ofStep];
+        var ofStep = plan.IsSum ? CheckSum(plan) : CheckTraining(plan);
+        Fault[] faults = [.. CheckPrivacy(plan.Privacy), .. CheckRest(plan, cohort), .. ofStep];
         // Noise and grid can be computed only if there are no other faults.
-        return [.. (faults.Length > 0 ? faults : OfGrid(plan, cohort))
+        return [.. (faults.Length > 0 ? faults : CheckGrid(plan, cohort))
             .Select(fault => fault with { Where = $"{file}: job.privacy.{fault.Where}" })];
     }
 
     /// <summary>The faults within the section. Each fault names a key of <c>job.privacy</c>.</summary>
-    public static IEnumerable<Fault> OfPrivacy(PrivacyPlan privacy)
+    public static IEnumerable<Fault> CheckPrivacy(PrivacyPlan privacy)
     {
         List<Fault> faults = [];
         if (privacy.Epsilon is { } epsilon)
@@ -206,7 +206,7 @@ public static class JobPrivacy
     };
 
     // Contradictions between the section and the rest of the plan.
-    private static IEnumerable<Fault> OfRest(JobPlan plan, int cohort)
+    private static IEnumerable<Fault> CheckRest(JobPlan plan, int cohort)
     {
         var privacy = plan.Privacy;
         if (privacy.EvaluationShare != 0 && !CanEvaluate(plan))
@@ -239,7 +239,7 @@ public static class JobPrivacy
                 "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
     }
 
-    private static IEnumerable<Fault> OfSum(JobPlan plan)
+    private static IEnumerable<Fault> CheckSum(JobPlan plan)
     {
         if (plan.Privacy is { Mode: PrivacyMode.Hospital } or { Groups: not null } or { Declared: true })
             yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
@@ -248,12 +248,12 @@ public static class JobPrivacy
     }
 
     // Settings for which there is no proof of privacy.
-    private static IEnumerable<Fault> OfTraining(JobPlan plan)
+    private static IEnumerable<Fault> CheckTraining(JobPlan plan)
     {
         var (layout, training) = (plan.Model.Layout, plan.Training);
         if (plan.Model.IsUnknownProgram || plan.Privacy is { Groups: not null } or { Declared: true })
         {
-            foreach (var fault in OfGroups(plan))
+            foreach (var fault in CheckGroups(plan))
                 yield return fault;
         }
         else if (plan.Privacy.Mode != PrivacyMode.Hospital && !ModelTraits.Of(plan.Model.Kind).IsAdditive)
@@ -293,7 +293,7 @@ public static class JobPrivacy
                     + "and set job.privacy.sampling-rate to the share of patients in a step.");
     }
 
-    private static IEnumerable<Fault> OfGroups(JobPlan plan)
+    private static IEnumerable<Fault> CheckGroups(JobPlan plan)
     {
         var privacy = plan.Privacy;
         if (privacy.Declared)
@@ -346,7 +346,7 @@ public static class JobPrivacy
             new(FaultNumber.ModeNeedsOtherSettings, what, key, fix);
     }
 
-    private static Fault[] OfGrid(JobPlan plan, int cohort)
+    private static Fault[] CheckGrid(JobPlan plan, int cohort)
     {
         const string More = "Set job.secure-aggregation.ring-bits = 64, or a smaller weight-cap.";
         try
@@ -370,8 +370,8 @@ public static class JobPrivacy
 
     private static RingSpec RingOf(JobPlan plan, int cohort)
     {
-        var code = RoundCode.Of(plan, round: 1, cohort, GridOf(plan, cohort).Dimension);
-        return RoundCode.RingOf(plan, code, cohort);
+        var code = RoundCode.Choose(plan, round: 1, cohort, GridOf(plan, cohort).Dimension);
+        return RoundCode.SizeRing(plan, code, cohort);
     }
 
     private static (NoisyGrid Grid, PrivacyTerms Terms) Of(JobPlan plan, int cohort) =>
@@ -390,7 +390,7 @@ public static class JobPrivacy
         var dimension = plan.IsSum ? plan.UpdateLength : plan.Model.Layout.Length;
         if (!privacy.IsDistributed && !plan.IsSum)
             return new NoisyGrid(dimension, privacy.Sensitivity, noise, 1, NoisyGrid.BitsFor(noise), MostUnits(plan));
-        var bits = RoundCode.Of(plan, round: 1, cohort, dimension).ScaleBits;
+        var bits = RoundCode.Choose(plan, round: 1, cohort, dimension).ScaleBits;
         var units = privacy.Mode == PrivacyMode.Hospital ? 1 : MostUnits(plan);
         var shares = privacy.IsDistributed ? privacy.HonestSharesOf(cohort) : 1;
         return new NoisyGrid(dimension, privacy.Sensitivity, noise, shares, bits, units);
@@ -403,7 +403,7 @@ public static class JobPrivacy
     private static double NoiseOf(JobPlan plan)
     {
         var privacy = plan.Privacy;
-        if (privacy.Mode == PrivacyMode.Off || OfPrivacy(privacy).Any())
+        if (privacy.Mode == PrivacyMode.Off || CheckPrivacy(privacy).Any())
             throw new ArgumentException(
                 "The plan's privacy is off, or its settings are faulty.", nameof(plan));
         if (privacy.NoiseMultiplier is { } given)

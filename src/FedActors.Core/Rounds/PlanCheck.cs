@@ -81,7 +81,8 @@ public static class PlanCheck
                     + $"of weight {plan.SecureAggregation.WeightCap} and range {plan.SecureAggregation.Range:R}.",
                 $"{file}: job.secure-aggregation.ring-bits", "Set ring-bits = 64, or a smaller range or weight-cap.");
         else if (plan.HospitalsEvaluate
-            && FederatedEvaluation.FractionBits(plan, RoundCode.Of(plan, round: 1, patients.Count, updateLength)) < 0)
+            && FederatedEvaluation.FractionBits(plan,
+                RoundCode.Choose(plan, round: 1, patients.Count, updateLength)) < 0)
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 $"A ring of {ringBits} bits has no room for the evaluation counts of "
                     + $"{patients.Count} hospitals.",
@@ -117,7 +118,7 @@ public static class PlanCheck
     {
         try
         {
-            return RoundCode.Of(plan, round: 1, Math.Max(1, parties), updateLength).ScaleBits >= LeastScaleBits;
+            return RoundCode.Choose(plan, round: 1, Math.Max(1, parties), updateLength).ScaleBits >= LeastScaleBits;
         }
         catch (ArgumentException)
         {

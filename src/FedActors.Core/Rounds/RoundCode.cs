@@ -21,7 +21,7 @@ public static class RoundCode
     /// <param name="parties">Hospitals in the cohort.</param>
     /// <param name="updateLength">The number of values in an update.</param>
     /// <exception cref="ArgumentException">The ring has no room for so many parties.</exception>
-    public static FixedPointCode Of(JobPlan plan, int round, int parties, int updateLength)
+    public static FixedPointCode Choose(JobPlan plan, int round, int parties, int updateLength)
     {
         if (plan is { IsSum: true, Privacy.Mode: PrivacyMode.Off })
             return new FixedPointCode(64, parties, weightCap: 1, range: 1, values: 1, updateLength, mostScaleBits: 8);
@@ -64,7 +64,7 @@ public static class RoundCode
 
     /// <summary>The ring of a secure session, with room for the noise.</summary>
     /// <param name="parties">Hospitals in the cohort.</param>
-    public static RingSpec RingOf(JobPlan plan, FixedPointCode code, int parties) => new(
+    public static RingSpec SizeRing(JobPlan plan, FixedPointCode code, int parties) => new(
         code.RingBits, code.Words, code.ConstantOneAt, code.ScaleBits, code.Range, code.WeightCap,
         // The chance that a draw lies beyond 12 standard deviations is 10^-32.
         plan.Privacy.IsDistributed ? Math.Ceiling(12 * JobPrivacy.GridOf(plan, parties).ShareSigma) : 0)
@@ -75,7 +75,7 @@ public static class RoundCode
     };
 
     /// <summary>The code that encodes the updates of a session, derived from its ring.</summary>
-    public static FixedPointCode Of(RoundSpec spec)
+    public static FixedPointCode Derive(RoundSpec spec)
     {
         var ring = spec.Ring;
         return Create(counts: ring.Coordinates - Create(counts: 0).Words);
@@ -90,7 +90,7 @@ public static class RoundCode
     }
 
     /// <summary>The code of single updates, for a job with a robust rule.</summary>
-    public static SingleUpdateCode SingleOf(FixedPointCode code) =>
+    public static SingleUpdateCode ForSingleUpdates(FixedPointCode code) =>
         new(code.Values, code.WeightCap, code.Range) { Statistics = code.Statistics, Tensors = code.Tensors };
 
     /// <summary>The secure session of an attempt. It depends only on journaled values, so a restarted hub gets the same
@@ -100,21 +100,21 @@ public static class RoundCode
     /// <param name="model">The hash of the round's state.</param>
     /// <param name="previousSum">SHA-256 of the sum that led to the model; of no bytes in the first round.</param>
     /// <exception cref="ArgumentException">Fewer than three hospitals.</exception>
-    public static RoundSpec SpecOf(
+    public static RoundSpec PlanSession(
         JobPlan plan, RoundId id, Digest planHash, Digest model, Digest previousSum, ImmutableArray<HospitalId> cohort,
         Digest roster, FixedPointCode code)
     {
-        var thresholds = ThresholdsOf(plan, cohort.Length);
+        var thresholds = ChooseThresholds(plan, cohort.Length);
         var phase = plan.SecureAggregation.PhaseDeadline;
         return new RoundSpec(
-            TrainingOf(planHash), id.Round, id.Attempt, roster, model, PlanHash.Of(plan), previousSum,
-            cohort, RingOf(plan, code, cohort.Length), thresholds, GraphSpec.For(thresholds),
-            NoiseOf(plan, cohort.Length), new PhaseDeadlines(phase, phase, phase, phase));
+            NameTraining(planHash), id.Round, id.Attempt, roster, model, PlanHash.Of(plan), previousSum,
+            cohort, SizeRing(plan, code, cohort.Length), thresholds, GraphSpec.For(thresholds),
+            ChooseNoise(plan, cohort.Length), new PhaseDeadlines(phase, phase, phase, phase));
     }
 
     /// <summary>The thresholds for a cohort of this size.</summary>
     /// <exception cref="ArgumentOutOfRangeException">Fewer than <see cref="LeastCohort"/>.</exception>
-    public static Thresholds ThresholdsOf(JobPlan plan, int hospitals) =>
+    public static Thresholds ChooseThresholds(JobPlan plan, int hospitals) =>
         Thresholds.For(hospitals, minSurvivors: LeastCohort(plan, hospitals));
 
     /// <summary>The least number of hospitals in a sum, for a cohort of this size. If the cohort is too small, the
@@ -124,7 +124,7 @@ public static class RoundCode
         if (!plan.SecureAggregation.Enabled)
             return plan.CohortRules.Minimum;
         var least = LeastCohort(plan, cohort);
-        return cohort < least ? least : ThresholdsOf(plan, cohort).MinSurvivors;
+        return cohort < least ? least : ChooseThresholds(plan, cohort).MinSurvivors;
     }
 
     /// <summary>
@@ -148,7 +148,7 @@ public static class RoundCode
     }
 
     // If every update has its own noise, two sums may differ by one hospital. The hospital charged both.
-    private static NoiseSpec NoiseOf(JobPlan plan, int cohort) => plan.Privacy.Mode switch
+    private static NoiseSpec ChooseNoise(JobPlan plan, int cohort) => plan.Privacy.Mode switch
     {
         PrivacyMode.Off => NoiseSpec.None,
         PrivacyMode.PatientLocal => new NoiseSpec(NoiseKind.Inside, 0, 0),
@@ -158,7 +158,7 @@ public static class RoundCode
     };
 
     /// <summary>The id of the training run. Each plan is one run, in which a hospital's rounds only increase.</summary>
-    public static Digest TrainingOf(Digest planHash)
+    public static Digest NameTraining(Digest planHash)
     {
         using var writer = new CanonicalWriter("FA/training/v1");
         return writer.Digest(planHash).Hash();

@@ -114,7 +114,7 @@ public static class RoundSummary
         var bits = RoundCode.ChooseRingBits(plan, cohort);
         if (!plan.SecureAggregation.Enabled || cohort < RoundCode.LeastCohort(plan, cohort))
             return new SecureAggregationSummary(false, 0, bits, 0, 0);
-        var limits = RoundCode.ThresholdsOf(plan, cohort);
+        var limits = RoundCode.ChooseThresholds(plan, cohort);
         return new SecureAggregationSummary(true, limits.Quorum, bits, limits.ToleratedDropouts, limits.Corrupt);
     }
 

@@ -13,7 +13,7 @@ public sealed record RoundTask(AnalysisRun Run, State State, Step Step, Immutabl
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
     public FixedPointCode Code =>
-        field ??= RoundCode.Of(Step.Plan, Step.Iteration, Cohort.Length, Step.Plan.UpdateLength);
+        field ??= RoundCode.Choose(Step.Plan, Step.Iteration, Cohort.Length, Step.Plan.UpdateLength);
 
     /// <summary>The model that a <see cref="TrainingStep"/> trains; else no model.</summary>
     public GlobalModel Model { get; init; } = GlobalModel.None;

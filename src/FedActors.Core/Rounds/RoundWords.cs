@@ -10,7 +10,7 @@ public static class RoundWords
     private const string AskAgain = "After a change, 'job pause' and 'job resume' make a running job ask it again.";
 
     /// <summary>Describes a phase. The text follows "the round is".</summary>
-    public static string Of(RoundPhase phase) => phase switch
+    public static string Describe(RoundPhase phase) => phase switch
     {
         RoundPhase.NotOpened => "not open yet",
         RoundPhase.Training => "training at the hospitals",
@@ -26,7 +26,7 @@ public static class RoundWords
     };
 
     /// <summary>What happened to a hospital that dropped out, and what to do about it.</summary>
-    public static (string What, string Fix) Of(DropReason reason) => reason switch
+    public static (string What, string Fix) Describe(DropReason reason) => reason switch
     {
         DropReason.Silent => ("It did not answer in time, or the hub could not reach it.",
             "See 'hospitals list'. If the hospital is suspended, run 'hospitals resume'. If it is away, check its "

@@ -136,7 +136,7 @@ public static class TrainingCheck
     private static double MeasureRoundingStep(JobPlan plan, RoundRecord round)
     {
         var cohort = round.Included.Length + round.Dropped.Length;
-        var code = RoundCode.Of(plan, round.Iteration, cohort, plan.UpdateLength);
+        var code = RoundCode.Choose(plan, round.Iteration, cohort, plan.UpdateLength);
         return round.Included.Length / (code.Scale * round.TotalWeight);
     }
 

@@ -88,17 +88,17 @@ public sealed class CheckedPlanTests
         var cohort = Members(FederationState.CohortSize(hospitals, plan.CohortRules));
         for (var round = 1; round < 3; round++)
         {
-            var code = RoundCode.Of(plan, round, cohort.Length, length);
+            var code = RoundCode.Choose(plan, round, cohort.Length, length);
             var update = Enumerable.Repeat(code.Range, code.Values).ToArray();
             code.Encode(update, code.WeightCap, new byte[code.Bytes], new long[code.Counts]);
             if (!plan.SecureAggregation.Enabled)
                 continue;
-            var spec = RoundCode.SpecOf(
+            var spec = RoundCode.PlanSession(
                 plan, new RoundId(plan.Name, round, 1), PlanHash.Of(plan), Digest.Of([1]), Digest.Of([]), cohort,
                 Digest.Of([2]), code);
             Assert.That(spec.Fault()?.Sentence, Is.Null);
             // A hospital derives the same code from the session's spec.
-            Assert.That(RoundCode.Of(spec), Is.EqualTo(code));
+            Assert.That(RoundCode.Derive(spec), Is.EqualTo(code));
         }
     }
 }

@@ -47,11 +47,12 @@ public sealed class BlobStoreTests : ActorTest
         ImmutableArray<Digest> names = [.. models.Select(model => Digest.Of(model))];
         foreach (var (name, model) in names.Zip(models))
         {
-            store.Tell(new BlobProtocol.Put(name, [.. model]) { Models = new BlobProtocol.ModelsOf("a", names) }, TestActor);
+            store.Tell(
+                new BlobProtocol.Put(name, [.. model]) { Models = new BlobProtocol.OwnedBlobs("a", names) }, TestActor);
             await ExpectMsgAsync<BlobProtocol.Stored>();
         }
 
-        store.Tell(new BlobProtocol.Prune([new BlobProtocol.ModelsOf("a", [names[2]])]));
+        store.Tell(new BlobProtocol.Prune([new BlobProtocol.OwnedBlobs("a", [names[2]])]));
 
         store.Tell(new BlobProtocol.Get(names[2]), TestActor);
         await ExpectMsgAsync<BlobProtocol.Found>();
@@ -79,7 +80,7 @@ public sealed class BlobStoreTests : ActorTest
         Put("b", 6, 2);
         AssertKept(2, 3, 4, 6);
 
-        store.Tell(new BlobProtocol.Prune([new BlobProtocol.ModelsOf("a", [NameOf(4)])]));
+        store.Tell(new BlobProtocol.Prune([new BlobProtocol.OwnedBlobs("a", [NameOf(4)])]));
         AssertKept(2, 4, 6);
 
         // A long blob has several rows.
@@ -93,7 +94,7 @@ public sealed class BlobStoreTests : ActorTest
         {
             store.Tell(new BlobProtocol.Put(NameOf(model), [model])
             {
-                Models = new BlobProtocol.ModelsOf(job, [.. needed.Select(NameOf)]),
+                Models = new BlobProtocol.OwnedBlobs(job, [.. needed.Select(NameOf)]),
             }, test.TestActor);
             test.ExpectMsg<BlobProtocol.Stored>();
         }

@@ -18,15 +18,15 @@ public sealed class RemoteHospitalsTests
     {
         var hospitals = new RemoteHospitals(() => Members, Patience, _clock);
         hospitals.Hear(Berlin);
-        Assert.That(hospitals.AbsenceOf(Berlin), Is.Null);
+        Assert.That(hospitals.ExplainAbsence(Berlin), Is.Null);
 
         hospitals.Lose(Berlin);
-        Assert.That((hospitals.AbsenceOf(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(("away", false)));
+        Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(("away", false)));
 
         _clock.Advance(Patience + TimeSpan.FromSeconds(1));
         Assert.That(hospitals.IsGone(Berlin), Is.True);
         hospitals.Hear(Berlin);
-        Assert.That((hospitals.AbsenceOf(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(((string?)null, false)));
+        Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(((string?)null, false)));
     }
 
     [Test]
@@ -38,7 +38,8 @@ public sealed class RemoteHospitalsTests
 
         members = Members.Remove(Berlin);
 
-        Assert.That((hospitals.AbsenceOf(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(("no member any more", true)));
+        Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)),
+            Is.EqualTo(("no member any more", true)));
     }
 
     [Test]

@@ -130,7 +130,7 @@ public class FederatedEvaluationTests
         [Values(3, 49, 1000)] int hospitals, [Values(32, 64)] int bits, [Values(50, 2048)] int cap)
     {
         var plan = Plan(outcome, bits, cap: cap);
-        var code = RoundCode.Of(plan, round: 1, hospitals, updateLength: 1);
+        var code = RoundCode.Choose(plan, round: 1, hospitals, updateLength: 1);
         var counts = new long[code.Counts];
         CountWorst(outcome, cap, FederatedEvaluation.FractionBits(plan, code), counts);
         var residues = new byte[code.Bytes];
@@ -242,7 +242,7 @@ public class FederatedEvaluationTests
         Assert.That(plain.HospitalsEvaluate || off.HospitalsEvaluate, Is.False);
         Assert.That(CodeOf(plain).Counts + CodeOf(off).Counts, Is.Zero);
         Assert.That(CodeOf(plan).Counts, Is.EqualTo(FederatedEvaluation.Counts(plan)));
-        Assert.That(RoundCode.Of(plan, 2, 5, 2).Counts, Is.Zero);
+        Assert.That(RoundCode.Choose(plan, 2, 5, 2).Counts, Is.Zero);
     }
 
     [TestCase(PrivacyMode.PatientLocal)]
@@ -302,7 +302,7 @@ public class FederatedEvaluationTests
         new SecureAggregationPlan(true, ring, 0.5, cap, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
         new EvaluationPlan(5, Metric.Auroc, ByHospitals: true, MinimumPatients: minimum));
 
-    private static FixedPointCode CodeOf(JobPlan plan) => RoundCode.Of(plan, round: 1, parties: 6, updateLength: 2);
+    private static FixedPointCode CodeOf(JobPlan plan) => RoundCode.Choose(plan, round: 1, parties: 6, updateLength: 2);
 
     private static Metrics? FiguresOf(
         JobPlan plan, IModel model, double[] parameters, PatientTable[] hospitals)

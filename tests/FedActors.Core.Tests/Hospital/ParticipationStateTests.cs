@@ -24,12 +24,13 @@ public sealed class ParticipationStateTests
 
     [Test]
     public void An_offer_that_fits_is_trained() =>
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts), Is.InstanceOf<OfferAnswer.Train>());
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(Offer(1), Facts),
+            Is.InstanceOf<OfferAnswer.Train>());
 
     [Test]
     public void A_hospital_whose_public_number_of_patients_is_above_the_weight_cap_declines() =>
         Assert.That(
-            ParticipationState.Of(Berlin).AnswerTraining(
+            ParticipationState.Create(Berlin).AnswerTraining(
                 Offer(1), Facts with { Policy = Lenient with { NominalPatients = 41 } }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.WeightAboveCap)
                 .And.Property("Detail").StartsWith("FA-1005"));
@@ -38,7 +39,7 @@ public sealed class ParticipationStateTests
     public void Exact_statistics_have_no_weights_that_a_cap_could_limit()
     {
         var statistics = Plan.ForSum(length: 2);
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(
             Offer(1) with { Plan = statistics, PlanHash = PlanHash.Of(statistics) },
             Facts with { Policy = Lenient with { NominalPatients = 1 << 20 } }), Is.InstanceOf<OfferAnswer.Train>());
     }
@@ -55,12 +56,14 @@ public sealed class ParticipationStateTests
             Round = run.PlanRound(run.Start(GlobalModel.None), offer.Cohort),
             Policy = Lenient with { NominalPatients = 1 << 20, MaximumRounds = limit },
         };
-        Assert.That(ParticipationState.Of(Berlin).Answer(offer, facts) is OfferAnswer.Train, Is.EqualTo(isAnswered));
+        Assert.That(ParticipationState.Create(Berlin).Answer(offer, facts) is OfferAnswer.Train,
+            Is.EqualTo(isAnswered));
     }
 
     [Test]
     public void A_hospital_that_requires_secure_sums_sends_no_plain_update() =>
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts with { RequiresSecureSums = true }),
+        Assert.That(
+            ParticipationState.Create(Berlin).AnswerTraining(Offer(1), Facts with { RequiresSecureSums = true }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
                 .And.Property("Detail").StartsWith("FA-6018"));
 
@@ -69,7 +72,7 @@ public sealed class ParticipationStateTests
     {
         var secure = Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = true } };
         var offer = Offer(1) with { Plan = secure, PlanHash = PlanHash.Of(secure) };
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts with { CanMask = false }),
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts with { CanMask = false }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused));
     }
 
@@ -89,19 +92,19 @@ public sealed class ParticipationStateTests
         HospitalId[] all = [Berlin, new("milan"), new("paris"), new("rome")];
         var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan), Cohort = [.. all[..invited]] };
 
-        var answer = ParticipationState.Of(Berlin).AnswerTraining(offer, Facts);
+        var answer = ParticipationState.Create(Berlin).AnswerTraining(offer, Facts);
 
         Assert.That(answer, isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-5007"));
         // A declined offer has no valid thresholds, so no session can open.
-        Assert.That(() => RoundCode.ThresholdsOf(plan, invited),
+        Assert.That(() => RoundCode.ChooseThresholds(plan, invited),
             isTrained ? Throws.Nothing : Throws.InstanceOf<ArgumentException>());
     }
 
     [Test]
     public void A_plan_that_is_not_the_one_its_hash_names_is_declined() =>
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1) with { PlanHash = default }, Facts),
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(Offer(1) with { PlanHash = default }, Facts),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
                 .And.Property("Detail").StartsWith("FA-5027"));
 
@@ -110,8 +113,8 @@ public sealed class ParticipationStateTests
     {
         var plan = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Scaffold } };
         var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts), Is.InstanceOf<OfferAnswer.Train>());
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts with { CanKeep = false }),
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts), Is.InstanceOf<OfferAnswer.Train>());
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts with { CanKeep = false }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-4010")
                 .And.Property("Detail").Contains("job.training.algorithm"));
     }
@@ -120,7 +123,7 @@ public sealed class ParticipationStateTests
     public void A_model_that_does_not_fit_the_patients_is_declined_with_fault_number_and_setting()
     {
         var misfit = new Fault(FaultNumber.HospitalUnfit, "There is no column 'x'.", "job.inputs", "Add it.");
-        var decline = (OfferAnswer.Decline)ParticipationState.Of(Berlin)
+        var decline = (OfferAnswer.Decline)ParticipationState.Create(Berlin)
             .AnswerTraining(Offer(1), Facts with { Misfit = misfit });
         Assert.That(decline.Reason, Is.EqualTo(DropReason.Refused));
         Assert.That(decline.Detail, Does.StartWith("FA-4010").And.Contain("job.inputs"));
@@ -138,7 +141,7 @@ public sealed class ParticipationStateTests
             Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1, Delta: 1e-5, PatientId: asked),
         };
         var facts = Facts with { Policy = Lenient, PatientId = own };
-        var answer = ParticipationState.Of(Berlin)
+        var answer = ParticipationState.Create(Berlin)
             .AnswerTraining(Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) }, facts);
         if (reason is null)
             Assert.That(answer, Is.InstanceOf<OfferAnswer.Train>());
@@ -172,7 +175,7 @@ public sealed class ParticipationStateTests
             PlanHash = PlanHash.Of(plan),
             Cohort = [Berlin, new("madrid"), new("paris")],
         };
-        var answer = ParticipationState.Of(Berlin).AnswerTraining(offer, Facts with { Policy = Lenient });
+        var answer = ParticipationState.Create(Berlin).AnswerTraining(offer, Facts with { Policy = Lenient });
         if (reason is null)
             Assert.That(answer, Is.InstanceOf<OfferAnswer.Train>());
         else
@@ -183,7 +186,7 @@ public sealed class ParticipationStateTests
 
     [Test]
     public void An_offer_whose_model_is_unavailable_is_declined() =>
-        Assert.That(ParticipationState.Of(Berlin).Answer(Offer(1), Facts),
+        Assert.That(ParticipationState.Create(Berlin).Answer(Offer(1), Facts),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.ModelUnavailable));
 
     [TestCase(1e9, true)]
@@ -192,7 +195,7 @@ public sealed class ParticipationStateTests
     [TestCase(double.NaN, false)]
     public void A_model_that_no_honest_training_produces_is_declined(double weight, bool isTrained)
     {
-        var answer = ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts, weight);
+        var answer = ParticipationState.Create(Berlin).AnswerTraining(Offer(1), Facts, weight);
         Assert.That(answer, isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6041"));
@@ -208,14 +211,14 @@ public sealed class ParticipationStateTests
     {
         var plan = Plan with { Cohort = Plan.Cohort with { Attempts = planned } };
         var offer = Offer(1, attempt) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(offer, Facts), isTrained
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts), isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6042"));
     }
 
     [Test]
     public void Without_a_policy_a_hospital_keeps_its_nodes_rule_for_jobs_without_noise([Values] WithoutNoise rule) =>
-        Assert.That(ParticipationState.Of(Berlin).AnswerTraining(Offer(1), Facts with { WithoutNoise = rule }),
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(Offer(1), Facts with { WithoutNoise = rule }),
             rule == WithoutNoise.Refuse
                 ? Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.PrivacyRefused)
                     .And.Property("Detail").StartsWith("FA-6011")
@@ -224,13 +227,13 @@ public sealed class ParticipationStateTests
     [Test]
     public void Without_a_policy_a_hospital_limits_what_a_job_asks_of_its_update() =>
         Assert.That(
-            ParticipationState.Of(Berlin).AnswerTraining(
+            ParticipationState.Create(Berlin).AnswerTraining(
                 Offer(1), Facts with { Updates = PolicyRulesTests.Updates with { MinimumRange = 8.5 } }),
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6040"));
 
     [Test]
     public void A_hospital_ignores_an_offer_that_does_not_invite_it() =>
-        Assert.That(ParticipationState.Of(new HospitalId("rome")).AnswerTraining(Offer(1), Facts),
+        Assert.That(ParticipationState.Create(new HospitalId("rome")).AnswerTraining(Offer(1), Facts),
             Is.InstanceOf<OfferAnswer.NotInvited>());
 
     [TestCase(1, 1)]
@@ -243,7 +246,7 @@ public sealed class ParticipationStateTests
     [TestCase(3, 1, false)]
     public void A_restarted_hospital_recognises_stale_offers_from_its_journal(int round, int attempt, bool isBehind) =>
         Assert.That(
-            ParticipationState.Of(Berlin).AnswerTraining(Offer(round, attempt), Facts with { Masked = (2, 2) }),
+            ParticipationState.Create(Berlin).AnswerTraining(Offer(round, attempt), Facts with { Masked = (2, 2) }),
             isBehind ? Is.InstanceOf<OfferAnswer.Behind>() : Is.InstanceOf<OfferAnswer.Train>());
 
     [TestCase(2, 3)]
@@ -266,7 +269,7 @@ public sealed class ParticipationStateTests
         0, false);
 
     private static ParticipationState InRound(int round, int attempt) =>
-        ParticipationState.Of(Berlin).Begin(new RoundId("job", round, attempt));
+        ParticipationState.Create(Berlin).Begin(new RoundId("job", round, attempt));
 
     private static RoundProtocol.RoundOffered Offer(int round, int attempt = 1) =>
         new(new RoundId("job", round, attempt), Plan, PlanHash.Of(Plan), default, [Berlin]);

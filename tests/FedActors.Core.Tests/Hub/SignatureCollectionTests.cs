@@ -73,7 +73,7 @@ public sealed class SignatureCollectionTests : IDisposable
 
     private sealed record View(bool IsAway = false, bool HasGivenUp = false) : IHospitalView
     {
-        public string? AbsenceOf(HospitalId hospital) => IsAway ? "away" : null;
+        public string? ExplainAbsence(HospitalId hospital) => IsAway ? "away" : null;
 
         public bool IsGone(HospitalId hospital) => HasGivenUp;
     }

@@ -112,8 +112,8 @@ public sealed class PlanRulesTests
                 Privacy = new PrivacyPlan(PrivacyMode.Off),
                 Training = Plan.Training with { Rounds = rounds },
             };
-            return RoundCode.SpecOf(plan, new RoundId("job", 5, 1), PlanHash.Of(plan), default, default,
-                [new("a"), new("b"), new("c")], default, RoundCode.Of(plan, 5, 3, plan.UpdateLength)).SessionId();
+            return RoundCode.PlanSession(plan, new RoundId("job", 5, 1), PlanHash.Of(plan), default, default,
+                [new("a"), new("b"), new("c")], default, RoundCode.Choose(plan, 5, 3, plan.UpdateLength)).SessionId();
         }
 
         Assert.That(SessionOf(5), Is.Not.EqualTo(SessionOf(20)));

@@ -30,8 +30,8 @@ public sealed class InvitationTests
     [Test]
     public void Under_the_strict_rule_a_round_needs_every_hospital_of_the_study()
     {
-        var ready = Ready(Invitation.OfStudy(Members, _ => null));
-        var blocked = Blocked(Invitation.OfStudy(Members, hospital => hospital == Members[5] ? "away" : null));
+        var ready = Ready(Invitation.InviteStudy(Members, _ => null));
+        var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "away" : null));
 
         Assert.That((ready.Cohort, ready.NeedsAll), Is.EqualTo((Members, true)));
         Assert.That(blocked.Number, Is.EqualTo(FaultNumber.SameHospitalsOnly));
@@ -80,7 +80,7 @@ public sealed class InvitationTests
                 Does.Not.Contain("a").And.Not.Contain("d"));
     }
 
-    private static Invitation Ask(JobPlan plan, string away, int round = 1) => Invitation.Of(plan, round, Members,
+    private static Invitation Ask(JobPlan plan, string away, int round = 1) => Invitation.Invite(plan, round, Members,
         hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
 
     private static Invitation.Ready Ready(Invitation invitation) => (Invitation.Ready)invitation;

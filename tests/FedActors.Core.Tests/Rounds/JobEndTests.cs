@@ -16,7 +16,7 @@ public sealed class JobEndTests
         new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
 
-    private static readonly int Needed = RoundCode.ThresholdsOf(Plan, Hospitals).MinSurvivors;
+    private static readonly int Needed = RoundCode.ChooseThresholds(Plan, Hospitals).MinSurvivors;
 
     [Test]
     public void A_job_ends_only_if_refusals_leave_too_few_hospitals(

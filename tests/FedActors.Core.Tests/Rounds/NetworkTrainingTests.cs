@@ -114,7 +114,7 @@ public sealed class NetworkTrainingTests
         {
             var federation = new Federation(patients, total: total, ringBits: 32);
             await federation.RunAsync((_, weights) => weights[Weight] = 1000);
-            var ring = RoundCode.RingOf(federation.Plan, federation.Code, patients.Length);
+            var ring = RoundCode.SizeRing(federation.Plan, federation.Code, patients.Length);
             return federation[Weight] is > 0.2499 and <= 8 && !ring.Overflows(patients.Length);
         });
 
@@ -122,11 +122,11 @@ public sealed class NetworkTrainingTests
     public void An_aggregator_derives_the_same_code_from_the_session()
     {
         var federation = new Federation([20, 20, 20]);
-        var spec = RoundCode.SpecOf(federation.Plan, new RoundId("job", 1, 1), default, default, default,
+        var spec = RoundCode.PlanSession(federation.Plan, new RoundId("job", 1, 1), default, default, default,
             [new("a"), new("b"), new("c")], default, federation.Code);
 
         Assert.That(spec.Fault(), Is.Null);
-        Assert.That(RoundCode.Of(spec), Is.EqualTo(federation.Code));
+        Assert.That(RoundCode.Derive(spec), Is.EqualTo(federation.Code));
     }
 
     [Test]
@@ -297,7 +297,7 @@ public sealed class NetworkTrainingTests
 
         public double[][] Own { get; }
 
-        public FixedPointCode Code => RoundCode.Of(Plan, round: 1, _patients.Length, Plan.UpdateLength);
+        public FixedPointCode Code => RoundCode.Choose(Plan, round: 1, _patients.Length, Plan.UpdateLength);
 
         public double this[int index] => Model.Parameters[index];
 
@@ -305,7 +305,7 @@ public sealed class NetworkTrainingTests
 
         public async Task<DecodedSum> RunAsync(Training train)
         {
-            var single = RoundCode.SingleOf(Code);
+            var single = RoundCode.ForSingleUpdates(Code);
             using var robust = Plan.Training.Robust is { } rule ? new RobustCollection(rule, single, null) : null;
             var sink = (IUpdateSink?)robust ?? new ModularSum(Code.RingBits, Code.Bytes) { Code = Code };
             ImmutableArray<HospitalId> cohort = [.. _patients.Select((_, i) => new HospitalId($"h{i}"))];

@@ -70,13 +70,13 @@ public class PlanCheckTests
         if (isFine)
         {
             Assert.That(Faults(plan, hospitals: 10), Is.Empty);
-            Assert.That(RoundCode.ThresholdsOf(plan, cohort).MinSurvivors, Is.GreaterThanOrEqualTo(survivors));
+            Assert.That(RoundCode.ChooseThresholds(plan, cohort).MinSurvivors, Is.GreaterThanOrEqualTo(survivors));
         }
         else
         {
             Assert.That(Faults(plan, hospitals: 10), Has.One.Property("Number").EqualTo(
                 FaultNumber.ModeNeedsOtherSettings).And.Property("Fix").StartsWith("Set it to 5 or fewer"));
-            Assert.Throws<ArgumentOutOfRangeException>(() => RoundCode.ThresholdsOf(plan, cohort),
+            Assert.Throws<ArgumentOutOfRangeException>(() => RoundCode.ChooseThresholds(plan, cohort),
                 "no round of this job could be opened");
         }
     }

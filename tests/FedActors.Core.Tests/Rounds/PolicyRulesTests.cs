@@ -193,7 +193,7 @@ public sealed class PolicyRulesTests
     {
         var berlin = new HospitalId("berlin");
         HospitalId[] others = [.. Enumerable.Range(0, 9).Select(i => new HospitalId($"h{i}"))];
-        return ParticipationState.Of(berlin).AnswerTraining(
+        return ParticipationState.Create(berlin).AnswerTraining(
             new RoundProtocol.RoundOffered(new RoundId("job", 1, 1), plan, PlanHash.Of(plan), default,
                 [berlin, .. others]),
             new HospitalFacts(Round: null, CanMask: true, RequiresSecureSums: false, policy));

@@ -16,12 +16,12 @@ public sealed class RoundCodeTests
         [Values(32, 64)] int ringBits, [Values(1, 2)] int round)
     {
         var plan = Of(new PrivacyPlan(mode, Epsilon: 2, SamplingRate: 0.2), ringBits);
-        var code = RoundCode.Of(plan, round, Cohort.Length, updateLength: 11);
+        var code = RoundCode.Choose(plan, round, Cohort.Length, updateLength: 11);
 
-        var spec = RoundCode.SpecOf(
+        var spec = RoundCode.PlanSession(
             plan, new RoundId("job", round, 1), default, default, default, [.. Cohort], default, code);
 
-        Assert.That(RoundCode.Of(spec), Is.EqualTo(code));
+        Assert.That(RoundCode.Derive(spec), Is.EqualTo(code));
     }
 
     /// <summary>
@@ -38,8 +38,9 @@ public sealed class RoundCodeTests
             mode, Epsilon: 2, SamplingRate: 0.2, MinimumSurvivors: survivors, MinimumSurvivorShare: share));
         HospitalId[] cohort = [.. "abcdefghij".Select(name => new HospitalId($"{name}"))];
 
-        var spec = RoundCode.SpecOf(plan, new RoundId("job", 1, 1), default, default, default, [.. cohort], default,
-            RoundCode.Of(plan, round: 1, cohort.Length, updateLength: 11));
+        var spec = RoundCode.PlanSession(
+            plan, new RoundId("job", 1, 1), default, default, default, [.. cohort], default,
+            RoundCode.Choose(plan, round: 1, cohort.Length, updateLength: 11));
 
         Assert.That(Thresholds.For(10).MinSurvivors, Is.EqualTo(7), "the protocol alone asks for fewer");
         Assert.That(spec.Thresholds.MinSurvivors, Is.EqualTo(least));

@@ -22,7 +22,7 @@ internal static class TestRound
             [.. Enumerable.Range(0, hospitals).Select(i => new HospitalId($"h{i}"))]);
         var privacy = new RoundPrivacy(new EmptyLedger(), new PrivacyBudget(epsilon, 0.5), NominalPatients: 100,
             new SeededSource(7), new FakeTimeProvider(), HidesTime: false, OwnKey: null);
-        var code = RoundCode.Of(plan, round: 1, hospitals, plan.UpdateLength);
+        var code = RoundCode.Choose(plan, round: 1, hospitals, plan.UpdateLength);
         return new HospitalRound(offer.Cohort[0], trainer, offer, model, code, UsualPatients, privacy, []);
     }
 

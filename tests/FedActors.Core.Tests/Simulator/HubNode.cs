@@ -30,7 +30,7 @@ internal sealed class HubDatabase(Invariants invariants)
         _blobs[put.Name] = [.. put.Bytes.AsSpan()];
     }
 
-    public void Prune(BlobProtocol.ModelsOf kept)
+    public void Prune(BlobProtocol.OwnedBlobs kept)
     {
         foreach (var (owner, name) in _owned.Where(one => one.Owner == kept.Journal).ToArray())
         {
@@ -74,7 +74,7 @@ internal sealed class HubNode : Node, IHospitalView
 
     public TimeSpan Patience => TimeSpan.FromSeconds(5);
 
-    public string? AbsenceOf(HospitalId hospital)
+    public string? ExplainAbsence(HospitalId hospital)
     {
         if (Suspended.Contains(hospital))
             return "suspended";

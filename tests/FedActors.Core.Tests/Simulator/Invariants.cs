@@ -331,7 +331,7 @@ internal sealed class Invariants(FaultSimulator world)
     /// <summary>A clear update, or a sum of such updates.</summary>
     private sealed record Update(RoundTask Round, byte[] Bytes)
     {
-        public Digest Training => RoundCode.TrainingOf(PlanHash.Of(Round.Run.Job));
+        public Digest Training => RoundCode.NameTraining(PlanHash.Of(Round.Run.Job));
 
         public Update Add(Update other)
         {

@@ -51,7 +51,7 @@ public static class Plans
     public static byte[] Encoded(JobPlan plan, GlobalModel start, SampleSite site, int hospitals)
     {
         var model = ModelCatalog.Create(plan.Model);
-        var code = RoundCode.Of(plan, round: 1, hospitals, plan.UpdateLength);
+        var code = RoundCode.Choose(plan, round: 1, hospitals, plan.UpdateLength);
         var values = new double[code.Values];
         var outcome = LocalTraining.Run(
             plan.Training, plan.Patients, model, start.Parameters, site.Patients,

@@ -53,7 +53,7 @@ internal static class NodeCommands
             lines.Add($"{choice}Job {job.Job.Name}: "
                 + $"included in {included} of {records.Committed.Length} committed rounds");
             lines.AddRange(lost.Select(reason => $"Dropped {reason.Count()} times: {reason.Key}. "
-                + RoundWords.Of(reason.Key).What));
+                + RoundWords.Describe(reason.Key).What));
         }
         return new OperatorReply(document, string.Join('\n', lines));
     }

@@ -67,7 +67,7 @@ public sealed record RoundGrid(
         failure.Id.Round, failure.Reason,
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
-    private static string Explain(Dropout drop) => $"{RoundWords.Of(drop.Reason).What} {drop.Detail}".TrimEnd();
+    private static string Explain(Dropout drop) => $"{RoundWords.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
 
     // A round tests the model that it starts from.
     private static IEnumerable<Curve> ListCurves(ImmutableArray<RoundRecord> rounds)

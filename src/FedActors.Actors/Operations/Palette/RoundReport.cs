@@ -43,7 +43,8 @@ public static class RoundReport
     public static OperatorReply Now(
         Scheduling.View view, Scheduling.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
         open is not null
-            ? new(Document(open), $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Of(open.Phase)}"
+            ? new(Document(open),
+                $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Describe(open.Phase)}"
                 + $": {open.Ready.Length} of {open.Cohort.Length} trained, {open.Dropped.Length} out"
                 + Tail(". ", NameAbsent(view)))
             : Blocked(view, job, storage);
@@ -84,7 +85,7 @@ public static class RoundReport
         else if (isOpen)
         {
             lines.Add($"Round {round} of {job.Job.Name} is open, in attempt {open!.Id.Attempt}. It is "
-                + $"{RoundWords.Of(open.Phase)}.");
+                + $"{RoundWords.Describe(open.Phase)}.");
             lines.Add(
                 $"Opened {Ago(open.OpenedAt, now)}. Updates are accepted until {open.Deadline.ToUniversalTime():u}.");
             lines.Add($"Trained: {List(open.Ready)}");
@@ -267,7 +268,7 @@ public static class RoundReport
 
     private static IEnumerable<string> Out(Dropout drop, Scheduling.View view)
     {
-        var (what, fix) = RoundWords.Of(drop.Reason);
+        var (what, fix) = RoundWords.Describe(drop.Reason);
         if (drop.Reason == DropReason.Silent)
             (what, fix) = view.Hospitals.FirstOrDefault(one => one.Hospital == drop.Hospital) switch
             {
@@ -277,7 +278,7 @@ public static class RoundReport
                     "Start the hospital's node or repair its connection. Then the next round invites it again."),
                 _ => (what, fix),
             };
-        yield return $"Dropped: {drop.Hospital}, while the round was {RoundWords.Of(drop.Phase)} "
+        yield return $"Dropped: {drop.Hospital}, while the round was {RoundWords.Describe(drop.Phase)} "
             + $"({drop.Reason}). {what}";
         if (drop.Detail.Length > 0)
             yield return $"     {drop.Detail}";
