@@ -157,7 +157,7 @@ public sealed class CommandLineTests
             summary.Select(pair => pair.Key).Concat(["out", "alreadyFinished", "resumedAfterRound", "warning"])));
         foreach (var (key, value) in summary)
             Assert.That(JsonNode.DeepEquals(document[key], value), Is.True, key);
-        Assert.That(Lines(_progress), Has.Length.EqualTo(61), "progress stays on standard error");
+        Assert.That(Lines(_progress), Has.Length.EqualTo(13), "progress stays on standard error");
     }
 
     [Test]
