@@ -24,7 +24,7 @@ internal static class BackupCommands
             "fedactors backup --config node.conf --out /mnt/backups") { config, output };
         command.SetAction(parsed =>
         {
-            var node = NodeFile.Read(parsed.GetValue(config)!);
+            var node = NodeFile.ReadPlaces(parsed.GetValue(config)!);
             var file = parsed.GetValue(output) ?? ".";
             if (Directory.Exists(file))
                 file = Path.Combine(file, $"{Names.Of(node.Role)}-{terminal.Clock.GetUtcNow():yyyyMMdd-HHmmss}.backup");

@@ -183,6 +183,11 @@ internal static class OperatorClient
         {
             throw Unreachable(node, "the proxy does not connect to it");
         }
+        // The client cancels a connection that nobody answers. That is no interruption by the user.
+        catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
+        {
+            throw Unreachable(node, "nobody answers at this address");
+        }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
             throw Unreachable(node, e.GetBaseException().Message.TrimEnd('.'));

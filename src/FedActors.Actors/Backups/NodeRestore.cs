@@ -72,7 +72,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         try
         {
-            return Directory.CreateDirectory(NodeFile.Read(nodeFile).Data).FullName;
+            return Directory.CreateDirectory(NodeFile.ReadPlaces(nodeFile).Data).FullName;
         }
         catch (FaultException)
         {
@@ -87,7 +87,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         RestoreSetting(backup.NodeFile, nodeFile);
         foreach (var (place, path) in manifest.Settings.Index())
             RestoreSetting(backup.LocateSetting(place), NodeBackup.Locate(nodeFile, path));
-        var node = NodeFile.Read(nodeFile);
+        var node = NodeFile.ReadPlaces(nodeFile);
         RequireSameMember(manifest);
         if (node.Storage.Provider != manifest.Storage)
             throw Refuse($"The backup has a database of {Names.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",

@@ -14,7 +14,15 @@ public static class NodeFile
 {
     /// <param name="logsAs">Receives the format of the log, also if the file has faults.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
-    public static NodePlan Read(string path, Action<LogFormat>? logsAs = null)
+    public static NodePlan Read(string path, Action<LogFormat>? logsAs = null) => Read(path, logsAs, excused: []);
+
+    /// <summary>Reads where a node keeps its files. Its datasets and training programs may be faulty or missing, as
+    /// after the loss of a disk. Do not use them.</summary>
+    /// <exception cref="FaultException">The file has other faults.</exception>
+    public static NodePlan ReadPlaces(string path) =>
+        Read(path, logsAs: null, excused: ["node.hospital.datasets", "node.hospital.trainers"]);
+
+    private static NodePlan Read(string path, Action<LogFormat>? logsAs, string[] excused)
     {
         if (!File.Exists(path))
             throw new FaultException(new Fault(FaultNumber.NodeFileMissing, $"There is no file '{path}'.", path,
@@ -51,6 +59,7 @@ public static class NodeFile
                 other, "Remove the section, or change node.role.");
         node.Section(other);
         node.Done();
+        faults.RemoveAll(fault => excused.Any(section => fault.Where.Contains(section, StringComparison.Ordinal)));
         return faults.Count == 0 ? plan : throw new FaultException(faults);
 
         static string PathOf(HoconReader reader, string key) => Path.Combine(reader.Folder,
