@@ -1,6 +1,7 @@
 // dotnet tool restore && dotnet cake [--target=Default] [--configuration=Release] [--data=DIR] [--minutes=N] [--seed=N]
 
 #load "packaging/pack.cake"
+#load "tests/performance.cake"
 
 var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
@@ -65,11 +66,12 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Cor
     },
 }));
 
-// Writes the job settings into hocon/reference.conf, from their descriptions in src/FedActors.Core/Jobs.
-Task("Reference").Does(() => DotNetTest("tests/FedActors.Actors.Tests", new DotNetTestSettings
+// Writes the job settings into hocon/reference.conf, and the commands into docs/commands.md.
+Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
 {
     Configuration = configuration,
-    Filter = "Reference_conf_follows_from_the_settings",
+    NoBuild = true,
+    Filter = "Reference_conf_follows_from_the_settings|Commands_md_follows_from_the_commands",
     EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
 }));
 

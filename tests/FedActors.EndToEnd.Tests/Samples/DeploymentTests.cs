@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace FedActors.EndToEnd.Tests.Samples;
 
-/// <summary>Checks the systemd unit without running it. <c>packaging/linux/try-deb</c> runs it.</summary>
+/// <summary>Checks the systemd unit, without running it.</summary>
 public sealed partial class DeploymentTests
 {
     private static readonly string Systemd =
