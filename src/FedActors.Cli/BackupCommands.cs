@@ -1,6 +1,7 @@
 using System.CommandLine;
 using FedActors.Actors.Backups;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 using static FedActors.Cli.CommandOptions;
 
@@ -27,7 +28,7 @@ internal static class BackupCommands
             var node = NodeFile.ReadPlaces(parsed.GetValue(config)!);
             var file = parsed.GetValue(output) ?? ".";
             if (Directory.Exists(file))
-                file = Path.Combine(file, $"{Names.Of(node.Role)}-{terminal.Clock.GetUtcNow():yyyyMMdd-HHmmss}.backup");
+                file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
             var backup = NodeBackup.Write(node, file, ChoosePassphrase(terminal), terminal.Clock);
             var bytes = new FileInfo(file).Length;
             terminal.Answer(parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
@@ -60,6 +61,9 @@ internal static class BackupCommands
         return command;
     }
 
+    private static string NameFile(NodePlan node, DateTimeOffset now) =>
+        $"{new IdentityFolder(node.Identity).ReadOwner().Name}-{now:yyyyMMdd-HHmmss}.backup";
+
     private static void Show(Terminal terminal, bool isJson, RestoreReport report)
     {
         var backup = report.Backup;
@@ -72,8 +76,7 @@ internal static class BackupCommands
 
     private static IEnumerable<string> ListHubSteps(RestoreReport report)
     {
-        yield return "Get the newest members file from the office. That of the backup may admit revoked members.\n"
-            + $"     fedactors members import members.json --identity {report.Node.Identity}";
+        yield return AskForMembers(report);
         yield return "Start the node.";
         yield return "Tell the researchers. Studies and results that are newer than the backup are lost. A job that "
             + "went on after the backup fails, and needs another name.";
@@ -82,16 +85,22 @@ internal static class BackupCommands
     private static IEnumerable<string> ListHospitalSteps(RestoreReport report)
     {
         var config = report.Node.File;
+        yield return AskForMembers(report);
         yield return "Put back what no backup holds: the patients' files, the list of opt-outs, and training "
             + $"programs. Check that the policy is current.\n     fedactors data check --config {config}";
         if (report.Node.Hospital!.Privacy is { Ledger: var ledger })
-            yield return "Reconcile the ledger. The hub's operator finds its HEAD with 'fedactors privacy status'. If "
-                + $"the hub knows none, leave --witness out.\n     fedactors privacy reconcile --ledger {ledger} "
+            yield return "Reconcile the ledger. The hub's operator finds its HEAD with 'fedactors privacy status'. "
+                + "Leave --witness out only if you know that no job with noise has run since the backup.\n"
+                + $"     fedactors privacy reconcile --ledger {ledger} "
                 + $"--operator NAME --reason restored --shared-up-to {report.LedgerRecord} --witness HEAD";
         yield return "Start the node.";
         yield return "The data officer approves each study again, and then each of its jobs. Until then, nothing "
             + $"leaves.\n     fedactors study list --config {config}";
     }
+
+    private static string AskForMembers(RestoreReport report) =>
+        "Get the newest members file from the office. That of the backup may admit revoked members.\n"
+        + $"     fedactors members import members.json --identity {report.Node.Identity}";
 
     private static string ChoosePassphrase(Terminal terminal)
     {

@@ -30,7 +30,8 @@ internal sealed class HubEndpoint : IDisposable
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null
         ? "Run this on the hub's machine, or name your identity folder with --identity. Name the loopback port with "
-            + $"--node or in the environment variable {HubOptions.NodeVariable}. The hub's log shows the port."
+            + $"--node 127.0.0.1:PORT, or in the environment variable {HubOptions.NodeVariable}. "
+            + "The hub's log shows the port."
         : "Check that the hub runs, and that your network or the proxy in HTTPS_PROXY allows this address. If the hub "
             + "ends each connection, ask the federation's office whether your key is revoked.";
 

@@ -295,7 +295,7 @@ internal static class LedgerCommands
                 + $"granted {grant.At:yyyy-MM-dd}");
         }
         foreach (var loss in ledger.Reconciliations)
-            Line("reconciled", $"{loss}");
+            Line("reconciled", loss == default ? "without a charge" : $"{loss}");
     }
 
     private static FaultException Refused(PrivacyRefusal refusal, string path) =>

@@ -69,7 +69,8 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
                 return job;
             throw new FaultException(JobCommands.ChooseExitCode(end), new Fault(FaultNumber.JobFailed,
                 $"Job '{job}' has {end["stage"]}: {end["reason"]}", "",
-                "Correct the cause, then run the command again. A changed job needs a new name."));
+                "Correct the cause, then run the command again. Give the job a new name if you change it, or "
+                        + "if the reason asks for one."));
         }
         catch (OperationCanceledException)
         {

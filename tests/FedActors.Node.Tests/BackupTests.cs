@@ -116,6 +116,50 @@ public sealed class BackupTests : StudyFixture
     }
 
     [Test]
+    public void Half_a_restore_does_not_start_and_can_be_repeated()
+    {
+        Federation.WriteHospital("paris");
+        TakeBackup("paris");
+        // The restore cannot put the key's folder here.
+        Directory.Move(Office.PathOf("paris", "identity"), In("kept"));
+        File.WriteAllText(Office.PathOf("paris", "identity"), "");
+        Assert.That(Refuse(Restore("paris"), Backup), Does.Contain("FA-8403"));
+        File.Delete(Office.PathOf("paris", "identity"));
+        Directory.Move(In("kept"), Office.PathOf("paris", "identity"));
+
+        Assert.That(() => SmallFederation.StartNode(NodeFile.Read(NodeOf("paris"))),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("FA-8403"));
+        Restore("paris").Run(Backup, Passphrase);
+        TakeBackup("paris", In("again"));
+    }
+
+    [Test]
+    public void A_torn_newer_ledger_stays_and_a_forked_one_is_refused()
+    {
+        var ledger = Federation.LedgerFile("paris");
+        Federation.WritePolicy("paris");
+        Federation.WriteHospital("paris", section: SmallFederation.PrivacySection);
+        var empty = File.ReadAllBytes(ledger);
+        Charge(1);
+        TakeBackup("paris");
+        Charge(2);
+        File.AppendAllText(ledger, "torn");
+
+        Restore("paris").Run(Backup, Passphrase);
+        Assert.That(Federation.LedgerOf("paris").Spent.Epsilon, Is.EqualTo(3).Within(1e-6));
+
+        File.WriteAllBytes(ledger, empty);
+        Charge(0.25);
+        Charge(0.25);
+        File.Delete(Office.PathOf("paris", "policy.conf"));
+        Assert.That(Refuse(Restore("paris", replaces: true), Backup), Does.Contain("other records"));
+        Assert.That(Office.PathOf("paris", "policy.conf"), Does.Not.Exist);
+
+        void Charge(double epsilon) => Ask(FormattableString.Invariant(
+            $"privacy reconcile --ledger {ledger} --operator Ode --reason Test. --epsilon {epsilon}"));
+    }
+
+    [Test]
     public void A_hospital_is_restored_before_its_training_program_is_back()
     {
         File.WriteAllText(Office.PathOf("paris", "train.py"), "");
@@ -167,8 +211,8 @@ public sealed class BackupTests : StudyFixture
         await StartAsync(SmallFederation.PrivacySection);
     }
 
-    private void TakeBackup(string site) =>
-        NodeBackup.Write(NodeFile.Read(NodeOf(site)), Backup, Passphrase, TimeProvider.System);
+    private void TakeBackup(string site, string? file = null) =>
+        NodeBackup.Write(NodeFile.Read(NodeOf(site)), file ?? Backup, Passphrase, TimeProvider.System);
 
     private async Task LoseAsync(string site, params string[] folders)
     {

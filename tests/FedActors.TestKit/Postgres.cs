@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Versioning;
 using FedActors.Actors.Configuration;
 using FedActors.Simulation.Rehearsals;
@@ -35,7 +36,7 @@ public sealed class Postgres : IDisposable
         AsServer("initdb", "--no-sync", "-A", "scram-sha-256", "-U", User, $"--pwfile={PasswordFile}", "-D",
             Data).WaitForExit();
         Port = FreePorts.Reserve();
-        _server = Launch();
+        Restart();
     }
 
     public int Port { get; }
@@ -117,6 +118,7 @@ public sealed class Postgres : IDisposable
     /// The kernel ends the server when the thread that started it exits. Idle pool threads exit, so a dedicated thread
     /// starts the server.
     /// </summary>
+    [MemberNotNull(nameof(_server))]
     public void Restart()
     {
         var begun = new TaskCompletionSource<Process>();

@@ -9,14 +9,21 @@ namespace FedActors.Actors.Backups;
 /// encrypted zip archive.</summary>
 internal sealed class BackupFolder : IDisposable
 {
+    private const string Prefix = ".backup-";
+
+    private readonly string _outer;
     private readonly string _root;
+    private readonly FileStream? _lock;
 
     /// <param name="parent">A folder of the node. The system's temporary folder is no place for keys.</param>
     /// <exception cref="IOException">The folder cannot be written.</exception>
     public BackupFolder(string parent)
     {
-        _root = Path.Combine(parent, $".backup-{Path.GetRandomFileName()}");
-        PrivateFile.MakeFolder(_root);
+        DeleteLeftovers(parent);
+        _outer = Path.Combine(parent, Prefix + Path.GetRandomFileName());
+        PrivateFile.MakeFolder(_outer);
+        _lock = FolderLock.Hold(_outer);
+        _root = Directory.CreateDirectory(Path.Combine(_outer, "content")).FullName;
     }
 
     public string NodeFile => Path.Combine(_root, "node.conf");
@@ -32,6 +39,18 @@ internal sealed class BackupFolder : IDisposable
     public string Ledger => Path.Combine(_root, "ledger");
 
     private string ManifestFile => Path.Combine(_root, "backup.json");
+
+    /// <summary>Deletes the folders of commands that were killed. They hold copies of keys.</summary>
+    public static void DeleteLeftovers(string parent)
+    {
+        foreach (var folder in Directory.GetDirectories(parent, $"{Prefix}*"))
+        {
+            if (FolderLock.Hold(folder) is not { } unused)
+                continue;
+            unused.Dispose();
+            Directory.Delete(folder, recursive: true);
+        }
+    }
 
     /// <summary>Copies a file or a folder so that only this user can read it. Each file appears whole or not at all.
     /// </summary>
@@ -59,7 +78,7 @@ internal sealed class BackupFolder : IDisposable
     public void Seal(BackupManifest manifest, string file, string passphrase)
     {
         File.WriteAllBytes(ManifestFile, MembershipJson.Write(manifest));
-        using var archive = NamelessFile.Create(Path.GetDirectoryName(_root)!);
+        using var archive = NamelessFile.Create(_outer);
         ZipFile.CreateFromDirectory(_root, archive, CompressionLevel.Fastest, includeBaseDirectory: false);
         archive.Position = 0;
         WriteWhole(file, encrypted => BackupCipher.Encrypt(archive, encrypted, passphrase));
@@ -70,7 +89,7 @@ internal sealed class BackupFolder : IDisposable
     /// <exception cref="IOException">The file cannot be read, or the folder cannot be written.</exception>
     public BackupManifest Open(string file, string passphrase)
     {
-        using var archive = NamelessFile.Create(_root);
+        using var archive = NamelessFile.Create(_outer);
         using (var encrypted = File.OpenRead(file))
             BackupCipher.Decrypt(encrypted, archive, passphrase, file);
         ZipFile.ExtractToDirectory(archive, _root);
@@ -78,7 +97,12 @@ internal sealed class BackupFolder : IDisposable
             "This program cannot read the content of the backup.", file, "Use the version that took it."));
     }
 
-    public void Dispose() => Directory.Delete(_root, recursive: true);
+    public void Dispose()
+    {
+        Directory.Delete(_root, recursive: true);
+        _lock?.Dispose();
+        Directory.Delete(_outer, recursive: true);
+    }
 
     // A running node deletes files that it no longer needs.
     private static FileStream? OpenIfThere(string path)

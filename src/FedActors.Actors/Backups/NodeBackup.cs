@@ -26,6 +26,7 @@ public static class NodeBackup
     {
         if (File.Exists(file))
             throw Fail("The file exists, and may be the only backup", file, "Give --out a new name.");
+        new UnfinishedRestore(node.Data).ThrowIfMarked();
         var manifest = new BackupManifest(new IdentityFolder(node.Identity).ReadOwner(), clock.GetUtcNow(),
             SoftwareVersion.Text, node.Storage.Provider, [.. ListNamedFiles(node)]);
         try

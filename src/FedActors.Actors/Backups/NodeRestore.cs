@@ -28,6 +28,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     ];
 
     private readonly List<string> _notes = [];
+    private readonly List<string> _newSettings = [];
     private readonly string _aside = $"replaced-{clock.GetUtcNow():yyyyMMdd-HHmmss-fff}";
 
     /// <summary>Whether the node may have state already.</summary>
@@ -51,19 +52,29 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             PrivateFile.MakeFolder(node.Data);
             using var held = FolderLock.Hold(node.Data)
                 ?? throw Refuse("The node is running.", node.Data, "Stop it, and repeat the command.");
+            BackupFolder.DeleteLeftovers(NodeBackup.Locate(nodeFile, "."));
             var keepsLedger = HasNewerLedger(node, backup);
             var inTheWay = ListInTheWay(node, backup, keepsLedger);
             var record = ReadLedger(keepsLedger ? node.Hospital!.Privacy!.Ledger : backup.Ledger)?.Head.Sequence;
             if (node.Hospital is not null)
                 MarkGap(backup, manifest, record);
+            var unfinished = new UnfinishedRestore(node.Data);
+            unfinished.Mark();
             Install(node, backup, inTheWay);
+            unfinished.Clear();
             return new RestoreReport(manifest, node, record, [.. _notes]);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.RestoreRefused)
+        {
+            // A running node would use an old policy at once.
+            _newSettings.ForEach(File.Delete);
+            throw;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or DbException)
         {
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.RestoreFailed,
                 $"The restore is not complete: {e.Message.TrimEnd('.')}.", nodeFile,
-                "Do not start the node. Remove the cause, and repeat the command with --replace, as the node's user."));
+                "Remove the cause, and repeat the command as the user that runs the node."));
         }
     }
 
@@ -115,20 +126,30 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     private void RestoreSetting(string copy, string path)
     {
         if (!File.Exists(path))
+        {
             BackupFolder.Copy(copy, path);
+            _newSettings.Add(path);
+        }
         else if (!HasSameBytes(copy, path))
+        {
             _notes.Add($"{path} differs from the backup, and was kept.");
+        }
     }
 
     private bool HasNewerLedger(NodePlan node, BackupFolder backup)
     {
         if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } present)
             return false;
-        var saved = ReadLedger(backup.Ledger)!;
-        if (present.Origin != saved.Origin || present.Head.Sequence < saved.Head.Sequence)
+        if (Contains(path, ReadLedger(backup.Ledger)!.Head))
+        {
+            _notes.Add($"{path} has all records of the backup's ledger, and was kept.");
+            return true;
+        }
+        if (Contains(backup.Ledger, present.Head) || present.Spent == default)
             return false;
-        _notes.Add($"{path} is no older than the backup's ledger, and was kept.");
-        return true;
+        throw Refuse($"This ledger has spent {present.Spent}, and has other records than that of the backup.", path,
+            "Move it to an archive, and repeat the command. If it belongs to the same patients, add this amount to the "
+                + "reconciliation with --epsilon and --delta.");
     }
 
     private List<string> ListInTheWay(NodePlan node, BackupFolder backup, bool keepsLedger)
@@ -146,7 +167,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
                 paths.Add(key);
         }
         paths.RemoveAll(path => !Path.Exists(path));
-        if (paths.Count > 0 && !Replaces)
+        if (paths.Count > 0 && !Replaces && !new UnfinishedRestore(node.Data).IsMarked)
             throw Refuse("The node has state already, which may be newer than the backup.", paths[0],
                 "To go back to the backup, add --replace. The present state is then moved aside, not deleted.");
         return paths;
@@ -210,8 +231,14 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             BackupFolder.Copy(copy, path);
     }
 
-    private static PrivacyLedger? ReadLedger(string path) =>
-        LedgerReading.Of(path) is { Damage: null } reading ? reading.Ledger : null;
+    // Up to the first damaged record. A reconciliation mends the rest.
+    private static PrivacyLedger? ReadLedger(string path) => LedgerReading.Of(path).Ledger;
+
+    private static bool Contains(string ledger, LedgerHead head)
+    {
+        using var file = File.OpenRead(ledger);
+        return LedgerReading.Of(file, until: head.Sequence).Ledger?.Head == head;
+    }
 
     private static bool HasSameBytes(string copy, string path) =>
         File.Exists(path) && File.ReadAllBytes(copy).AsSpan().SequenceEqual(File.ReadAllBytes(path));

@@ -167,6 +167,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     private static string DescribeStage(StudyReview review, JobEntry job) => job switch
     {
         { Decision.IsApproved: false } => $"refused by {job.Decision.Officer}",
+        { IsInBackup: true } => "done",
         _ when review.IsWaiting(job) => "WAITS FOR YOUR DECISION",
         { Begun: not null } => "has begun",
         { Decision.IsApproved: true } => $"approved by {job.Decision.Officer}",

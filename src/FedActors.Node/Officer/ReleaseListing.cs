@@ -49,7 +49,9 @@ public sealed class ReleaseListing(string? study, string? job)
         if (KnownLink is not null && _knownNumber is null)
             throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.ReleaseRecordDamaged,
                 "The release record does not contain this link.", file.LinesPath,
-                "Either the record was written anew, or the link belongs to another record. Compare with a backup."));
+                _gaps.Count > 0
+                    ? $"The link may be from a gap. {_gaps[^1].Entry.Note}"
+                    : "Either the record was written anew, or the link is of another record. Compare with a backup."));
     }
 
     public object ToDocument() => new

@@ -1,3 +1,4 @@
+using FedActors.Actors.Backups;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Site;
@@ -12,10 +13,11 @@ internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisp
     private FileStream? _lock;
 
     /// <summary>Creates and locks the folder, and records the version of the members file in it.</summary>
-    /// <exception cref="FaultException">The folder is in use, or cannot be written.</exception>
+    /// <exception cref="FaultException">The folder is in use, half restored, or cannot be written.</exception>
     public void Claim()
     {
         _lock = HoldFolder();
+        new UnfinishedRestore(plan.Data).ThrowIfMarked();
         identity.RememberIn(plan.Data);
     }
 

@@ -26,7 +26,7 @@ public sealed class FrozenFormatTests : ActorTest
     {
         var messages = File.ReadAllLines(Locate("messages.txt")).Select(line => line.Split(' ')).ToList();
 
-        Assert.That(messages, Has.Count.EqualTo(1));
+        Assert.That(messages, Has.Count.EqualTo(56));
         foreach (var parts in messages)
         {
             var message = WireSerializer.Read(parts[0], Convert.FromHexString(parts[1]));
@@ -34,8 +34,8 @@ public sealed class FrozenFormatTests : ActorTest
         }
     }
 
-    [TestCase("hub.backup", 2)]
-    [TestCase("hospital.backup", 3)]
+    [TestCase("hub.backup", 23)]
+    [TestCase("hospital.backup", 14)]
     public void Each_event_of_a_journal_reads_back_with_the_same_bytes(string backup, int events)
     {
         var file = Path.Combine(Restore(backup).Data, "state.db");
@@ -62,7 +62,7 @@ public sealed class FrozenFormatTests : ActorTest
 
         Assert.That(reading.Damage, Is.Null);
         Assert.That($"{reading.Ledger!.Head}",
-            Is.EqualTo("HEAD"));
+            Is.EqualTo("4:85d793032f868c3a9e464be08656cae2a2377220d6552480ad4766e55f9c8f91:0.9999999999999998:1e-6"));
     }
 
     [Test]
@@ -72,7 +72,7 @@ public sealed class FrozenFormatTests : ActorTest
 
         var study = new StudyBookFile(data).ReadOrThrow().Studies.Single();
         Assert.That((study.WasApproved, study.Jobs.Single().IsInBackup), Is.EqualTo((true, true)));
-        Assert.That(new ReleaseFile(data, TimeProvider.System).Verify(_ => { }).Entries, Is.EqualTo(4));
+        Assert.That(new ReleaseFile(data, TimeProvider.System).Verify(_ => { }).Entries, Is.EqualTo(4 + 1), "a gap");
     }
 
     [Test]

@@ -7,10 +7,13 @@ namespace FedActors.EndToEnd.Tests.Soak;
 [SupportedOSPlatform("linux")]
 internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork network, Postgres server, int seed)
 {
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+
     private readonly Random _random = new(seed);
     private readonly SortedDictionary<string, int> _counts = [];
     private Action? _repair;
     private TimeSpan _next = TimeSpan.FromSeconds(20);
+    private TimeSpan _lastCalm;
     private int _restarts;
 
     /// <summary>Whether no cable is pulled, and every node of the hub is up.</summary>
@@ -20,6 +23,10 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
     public void Tick(TimeSpan now, bool mayStrike)
     {
         _restarts += federation.RestartEnded();
+        if (IsCalm)
+            _lastCalm = now;
+        if (now - _lastCalm > Patience)
+            throw new TimeoutException($"The hub has not recovered within {Patience}. Seed: {seed}\n{federation.Heard}");
         if (now < _next)
             return;
         if (_repair is not null)
