@@ -31,7 +31,8 @@ internal static class BackupCommands
                 file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
             var backup = NodeBackup.Write(node, file, ChoosePassphrase(terminal), terminal.Clock);
             var bytes = new FileInfo(file).Length;
-            terminal.Answer(parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
+            terminal.Answer(
+                parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
                 $"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). Keep it on another machine, and "
                     + "the passphrase in a third place. Without the passphrase, nobody can restore it.");
         });

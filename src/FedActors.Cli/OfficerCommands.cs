@@ -24,7 +24,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateApprove()
     {
-        var job = Optional<string?>("--job", "NAME", "Approve this job: one that is not planned, or any after a restore.");
+        var job = Optional<string?>(
+            "--job", "NAME", "Approve this job: one that is not planned, or any after a restore.");
         var unplanned = Optional<int?>("--unplanned-jobs", "N",
             "Let this many unplanned jobs without noise run without asking you. Default: none.");
         var command = new CommandWithExample("approve",

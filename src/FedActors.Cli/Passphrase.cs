@@ -3,7 +3,9 @@ using FedActors.Core.Faults;
 
 namespace FedActors.Cli;
 
-/// <summary>Gets the passphrase of the office's key or of a backup: from the environment, else from the keyboard.</summary>
+/// <summary>
+/// Gets the passphrase of the office's key or of a backup: from the environment, else from the keyboard.
+/// </summary>
 internal static class Passphrase
 {
     public const string Variable = "FEDACTORS_PASSPHRASE";

@@ -156,7 +156,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         if (node.Storage.Postgresql is { } server && !KeepsDatabase && !PostgresDatabase.IsEmpty(server))
             throw Refuse($"The database '{server.Database}' has tables.", server.Place,
-                "If it has survived, add --keep-database. Else stop all of its nodes, and give them an empty database.");
+                "If it has survived, add --keep-database. Else stop all of its nodes, "
+                    + "and give them an empty database.");
         var paths = State.Select(name => Path.Combine(node.Data, name)).ToList();
         if (node.Hospital?.Privacy is { Ledger: var ledger })
         {

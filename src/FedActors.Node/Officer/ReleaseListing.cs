@@ -121,7 +121,8 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry has this study and job.");
         var state = _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
-        output.WriteLine($"The record is {state}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
+        output.WriteLine(
+            $"The record is {state}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
         if (_knownNumber is { } number)
             output.WriteLine($"The given link matches: the record is unchanged up to entry {number:#,0}.");
         output.WriteLine($"Link {_head.Link}");

@@ -26,7 +26,8 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
         if (IsCalm)
             _lastCalm = now;
         if (now - _lastCalm > Patience)
-            throw new TimeoutException($"The hub has not recovered within {Patience}. Seed: {seed}\n{federation.Heard}");
+            throw new TimeoutException(
+                $"The hub has not recovered within {Patience}. Seed: {seed}\n{federation.Heard}");
         if (now < _next)
             return;
         if (_repair is not null)

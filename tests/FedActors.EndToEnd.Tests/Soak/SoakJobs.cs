@@ -52,7 +52,8 @@ internal sealed class SoakJobs(ProcessFederation federation)
                 .Select(nr => $"{nr},{nr % 11},{((nr * 7 + place) % 17 < nr % 11 + 3 ? "a" : "b")}");
             File.WriteAllLines(federation.Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
             File.WriteAllText(federation.Office.PathOf(hospital, "policy.conf"),
-                "policy { scope = ward, nominal-patients = 100, without-noise = same-hospitals, epsilon-lifetime = 50 }");
+                "policy { scope = ward, nominal-patients = 100, without-noise = same-hospitals, "
+                    + "epsilon-lifetime = 50 }");
         }
     }
 
@@ -106,7 +107,8 @@ internal sealed class SoakJobs(ProcessFederation federation)
         yield return $"exact jobs done | {_outcomes.Count(one => one.Kind != Noisy && one.Result is not null)}";
         yield return $"jobs with noise done | {_outcomes.Count(one => one.Kind == Noisy && one.Result is not null)}";
         yield return $"jobs with noise that ran out of spare rounds | {_outcomes.Count(one => one.HasSpentItsRounds)}";
-        yield return $"longest job, seconds | {_outcomes.Select(one => one.Time).DefaultIfEmpty().Max().TotalSeconds:0}";
+        yield return "longest job, seconds | "
+            + $"{_outcomes.Select(one => one.Time).DefaultIfEmpty().Max().TotalSeconds:0}";
         yield return $"approvals of jobs | {_approvals.Count}";
         yield return $"charges in the ledgers | {_charges}";
     }
