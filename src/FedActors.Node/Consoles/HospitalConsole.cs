@@ -77,6 +77,9 @@ internal sealed class HospitalConsole(
     // Datasets and opt-outs can change while the node runs.
     private DataOfficer UseCurrentFile(Visit visit) => new(ReadNode(), visit.Person, clock);
 
+    // An approval counts only for what its page has shown.
+    private DataOfficer UsePage(Visit visit) => new(ReadNode(), visit.Person, clock) { Seen = visit.Read("seen") };
+
     private NodePlan ReadNode()
     {
         var now = NodeFile.Read(started.File).Hospital ?? started.Hospital!;
@@ -85,38 +88,20 @@ internal sealed class HospitalConsole(
 
     private IResult Approve(Visit visit, string study)
     {
-        var officer = UseCurrentFile(visit);
-        var review = officer.Review(study);
-        // A colleague may have decided during the review's query.
-        RequireSeen(visit, (review with { Study = officer.Glance(study).Study }).Stamp());
-        officer.Approve(study, ReadUnplanned(visit), AcceptsDifference(visit));
+        UsePage(visit).Approve(study, ReadUnplanned(visit), AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult Renew(Visit visit, string study)
     {
-        var officer = UseCurrentFile(visit);
-        RequireSeen(visit, officer.Glance(study).Stamp());
-        officer.Renew(study, AcceptsDifference(visit));
+        UsePage(visit).Renew(study, AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
     }
 
     private IResult ApproveJob(Visit visit, string study, string job)
     {
-        var officer = UseCurrentFile(visit);
-        var review = officer.Glance(study);
-        RequireSeen(visit, review.Stamp(review.Book.FindJob($"{study}.{job}")));
-        officer.DecideJob(study, job, isApproved: true, reason: "");
+        UsePage(visit).DecideJob(study, job, isApproved: true, reason: "");
         return visit.GoTo($"studies/{study}");
-    }
-
-    // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
-    private static void RequireSeen(Visit visit, string stamp)
-    {
-        if (visit.Read("seen") != stamp)
-            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
-                "There is a new decision or warning since you opened the page. Nothing was changed.", "",
-                "Go back, load the page again, and read it."));
     }
 
     // A fault in the node file must not hide the page with the withdrawal.

@@ -38,6 +38,10 @@ public sealed class DataOfficer
         _snapshots = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
     }
 
+    /// <summary>The <see cref="StudyReview.Stamp"/> of the page that the officer has read; null if there was no page.
+    /// An approval is refused if the stamp has changed since.</summary>
+    public string? Seen { get; init; }
+
     private DateTimeOffset Now => _clock.GetUtcNow();
 
     /// <summary>All studies that have arrived, oldest first.</summary>
@@ -87,6 +91,7 @@ public sealed class DataOfficer
         var study = Find(_book.ReadOrThrow(), name);
         if (study.FindVerdict(Now) != Verdict.Approved)
             return TakeSnapshot(study, unplannedJobs ?? 0, acceptsDifference);
+        RequireSeen(Glance(name));
         if (unplannedJobs is { } allowed && allowed != study.Approval!.UnplannedJobs)
             Decide(study, () => study.Approval with { At = Now, Officer = _officer, UnplannedJobs = allowed });
         return Review(name);
@@ -97,6 +102,7 @@ public sealed class DataOfficer
     public StudyReview Renew(string name, bool acceptsDifference = false)
     {
         var study = RequireApproved(name);
+        RequireSeen(Glance(name));
         return TakeSnapshot(study, study.Approval!.UnplannedJobs, acceptsDifference);
     }
 
@@ -123,6 +129,8 @@ public sealed class DataOfficer
         var entry = study.Jobs.Find(known => known.Name == $"{name}.{job}") ?? throw new FaultException(new Fault(
             FaultNumber.UnknownJob, $"No job '{job}' of this study has arrived.", name,
             "'study show' lists its jobs."));
+        if (isApproved)
+            RequireSeen(Glance(name), entry);
         _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
     }
 
@@ -176,6 +184,9 @@ public sealed class DataOfficer
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
                 $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", name, "The researchers can propose a new one."));
         var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, _snapshots);
+        // Only the page of a study that is not approved shows the warnings about today's patients.
+        if (study.Approval is null)
+            RequireSeen(Glance(name) with { Candidate = candidate });
         if (!acceptsDifference && !candidate.Objections.IsEmpty)
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SnapshotsDiffer,
                 $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
@@ -208,6 +219,15 @@ public sealed class DataOfficer
                 $"The snapshot cannot be written: {e.Message.TrimEnd('.')}.", "node.data",
                 "Run the command as the user that runs the node. Check the free space on this disk."));
         }
+    }
+
+    // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
+    private void RequireSeen(StudyReview review, JobEntry? job = null)
+    {
+        if (Seen is not null && Seen != review.Stamp(job))
+            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+                "There is a new decision or warning since you opened the page. Nothing was changed.", "",
+                "Go back, load the page again, and read it."));
     }
 
     // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
