@@ -34,7 +34,7 @@ Task("Performance").IsDependentOn("Build").Does(() =>
         |---|---|---|
         {string.Join('\n', rows)}
 
-        """);
+        """.ReplaceLineEndings("\n"));
 });
 
 // "describe" gets the numbers of the command's JSON, and the seconds from its start to its end.
