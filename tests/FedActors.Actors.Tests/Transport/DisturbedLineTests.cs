@@ -18,10 +18,12 @@ namespace FedActors.Actors.Tests.Transport;
 /// Only the test moves the time.
 /// </summary>
 // Time does not wait for the journal, so a slow recovery must not time out.
-public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faulty-journal.recovery-event-timeout = 2h")
+public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faulty-journal.recovery-event-timeout = 2d")
 {
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan Patience = TimeSpan.FromHours(1);
+
+    // Time also passes while other threads train and mask. On a busy machine, a job took half an hour of it.
+    private static readonly TimeSpan Patience = TimeSpan.FromDays(1);
 
     // Enough for an offer, a model and an update of several pieces each.
     private const int Features = 17_000;
