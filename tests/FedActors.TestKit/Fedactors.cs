@@ -14,17 +14,13 @@ public static class Fedactors
     /// <summary>The folder that holds <c>FedActors.sln</c>.</summary>
     public static string Root { get; } = FindRoot();
 
-    /// <summary>
-    /// Stops the runtime from recompiling hot code. Short-lived programs spend most of their time compiling, so this
-    /// saves a quarter of their CPU time. It adds a quarter for programs that really train.
-    /// </summary>
-    public static (string Name, string Value) CompileOnce { get; } = ("DOTNET_TC_CallCounting", "0");
-
     /// <summary>Environment variables of every process that a test starts.</summary>
     public static IReadOnlyDictionary<string, string> QuickStart { get; } = new Dictionary<string, string>
     {
         // Profile-guided optimisation costs more than it saves in a run of a few seconds.
         ["DOTNET_TieredPGO"] = "0",
+        // By default, a method is compiled again after 30 calls, which takes 40 % of a rehearsal. The value is in hex.
+        ["DOTNET_TC_CallCountThreshold"] = "4000",
         // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
         ["DOTNET_EnableWriteXorExecute"] = "0",
     };

@@ -117,10 +117,7 @@ public sealed class ProcessFederation(
         var launch = new NodeLaunch(node, _nodes[node])
         {
             Command = [.. machine, "dotnet", program],
-            Variables = new Dictionary<string, string>(Fedactors.QuickStart)
-            {
-                [Fedactors.CompileOnce.Name] = Fedactors.CompileOnce.Value,
-            },
+            Variables = Fedactors.QuickStart,
         };
         lock (_starting)
             _started.Enqueue(Office.Local.Start(launch));
