@@ -1,7 +1,7 @@
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Simulation.Results;

@@ -3,6 +3,7 @@ using FedActors.Actors.Membership;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Backups;

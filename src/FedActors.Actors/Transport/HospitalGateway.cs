@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;

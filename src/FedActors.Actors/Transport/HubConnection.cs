@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;

@@ -4,6 +4,7 @@ using FedActors.Actors;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Roles;
 using Microsoft.Extensions.Hosting;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace FedActors.Actors.Configuration;
+namespace FedActors.Core.Identity;
 
 /// <summary>The version of this software.</summary>
 public static class SoftwareVersion
