@@ -35,6 +35,7 @@ public sealed class BackupTests : StudyFixture
         await Federation.StartAsync(NodeOf("paris"));
         Research($"job submit {In("unused.conf")} --study trial");
         WaitForReason("must approve the study again");
+        Assert.That(await ReadInboxAsync("paris"), Does.Contain("earlier approvals do not count"));
         Decide("paris", "approve trial");
         WaitForReason("until its privacy ledger is reconciled");
 
@@ -196,6 +197,14 @@ public sealed class BackupTests : StudyFixture
         Research($"job export study.one --out {In("again")}");
         Research($"job run {await ProposeOpenlyAsync("two")} --study study --out {In("two")}");
         await Federation.StopAsync("hub");
+    }
+
+    private async Task<string> ReadInboxAsync(string hospital)
+    {
+        var link = Ask($"console --config {NodeOf(hospital)} --officer Ada")["link"];
+        using var console = new ConsoleClient(new Uri($"{link}"));
+        await console.LogInAsync();
+        return (await console.GetAsync("")).Html;
     }
 
     private async Task<string> ProposeOpenlyAsync(string job)
