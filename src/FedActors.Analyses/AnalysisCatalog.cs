@@ -66,9 +66,11 @@ public static class AnalysisCatalog
         // With its inputs and its target, the model of the result can be applied.
         yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.PlanIn(state)));
         if (job.IsExactFit)
-            yield return new ExactFit(job, inputs.PlanIn);
+            yield return new Sequence(new CoefficientRule(job, inputs.PlanIn), new ExactFit(job, inputs.PlanIn));
         else
             yield return new TrainingRounds(job, inputs.PlanIn) { Weights = DescribeWeights(job.Model) };
+        if (job.TrainsWithoutNoise)
+            yield return new Publication(new Disclosure(0), (_, result) => WarnOfRows(result));
         // With local layers, each hospital has other coefficients.
         if (ModelTraits.Of(job.Model.Kind).HasHessian && job.Training.LocalLayers.IsEmpty)
             yield return new EstimateTerms(job, inputs.PlanIn);
@@ -78,6 +80,14 @@ public static class AnalysisCatalog
         yield return job.Privacy.Mode == PrivacyMode.Off
             ? new Sequence(ListExactTests(job, inputs.PlanIn))
             : new EvaluateWithNoise(job, inputs.PlanIn);
+    }
+
+    // This warning comes before all others.
+    private static JobResult WarnOfRows(JobResult result)
+    {
+        var warning = new JobResult.Warning(FaultNumber.ModelHoldsRows.Code(), $"{PolicyRules.RowsWarning} It was "
+            + "trained by gradient steps without noise. Give it only to people who may see the patients' data.");
+        return result with { Warnings = result.Warnings.Insert(0, warning) };
     }
 
     // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.

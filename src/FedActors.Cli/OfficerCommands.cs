@@ -118,7 +118,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         }
         var text = review.FindText(job);
         terminal.Answer(isJson, new { Study = study, Job = job, Text = text },
-            string.Join('\n', text.Split('\n').Select(ApprovalPage.Clean)));
+            ApprovalPage.CleanLines(text));
     }
 
     private CommandWithExample CreateRefusal(string verb, string description)

@@ -61,7 +61,7 @@ internal static class PolicyCommands
                 .ToList();
             if (PolicyRules.CheckWeight(rules, plan) is { Refusal: not null } weight)
                 verdicts.Add(weight);
-            if (rules.Updates is { } limits && plan.IsSum && !plan.Dictionary.IsEmpty)
+            if (rules.Updates is { } limits && (plan.IsSum || plan.IsExactFit) && !plan.Dictionary.IsEmpty)
                 verdicts.Add(PolicyRules.CheckSize(limits, Analyses.AnalysisCatalog.Create(plan).Limits));
             var statistics = question.StatisticsBefore(parsed, parsed.GetValue(job)!);
             if (statistics is not null)

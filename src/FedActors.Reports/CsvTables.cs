@@ -1,13 +1,17 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using FedActors.Core.Studies;
 using FedActors.Reports.Papers;
 
 namespace FedActors.Reports;
 
 /// <summary>The tables, curves and terms of a result as CSV. A hidden or undefined number is an empty cell.</summary>
-public static class CsvTables
+public static partial class CsvTables
 {
+    private static readonly SearchValues<char> Separators = SearchValues.Create(",;\"\t\r\n");
+
     public static IEnumerable<ResultTable> List(JobResult result)
     {
         if (!result.Terms.IsEmpty)
@@ -73,12 +77,20 @@ public static class CsvTables
     private static string Format(double value) =>
         double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
 
-    /// <summary>A text as a cell that no spreadsheet runs as a formula.</summary>
+    /// <summary>A text as a cell that no spreadsheet runs as a formula. Some spreadsheets split a row at semicolons or
+    /// tabs, also within quotes. So this holds for each such part of the text.</summary>
     public static string Quote(string text)
     {
-        var isLikeFormula = text.TrimStart() is ['=' or '+' or '-' or '@', _, ..];
-        if (isLikeFormula && !double.TryParse(text, CultureInfo.InvariantCulture, out _))
-            text = $"'{text}";
-        return text.Any(letter => letter is ',' or '"' or '\n' or '\r') ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
+        text = Part().Replace(text, part => Disarm(part.Value));
+        return text.AsSpan().ContainsAny(Separators) ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
     }
+
+    private static string Disarm(string part)
+    {
+        var isLikeFormula = part.Replace('"', ' ').TrimStart() is ['=' or '+' or '-' or '@', _, ..];
+        return isLikeFormula && !double.TryParse(part, CultureInfo.InvariantCulture, out _) ? $"'{part}" : part;
+    }
+
+    [GeneratedRegex(@"[^;\t\r\n]+")]
+    private static partial Regex Part();
 }

@@ -10,7 +10,7 @@ namespace FedActors.Simulation;
 internal static class DefaultLimits
 {
     /// <param name="job">With its columns declared.</param>
-    /// <param name="notes">Receives a warning if the job's minimum count is too small. A policy may allow it.</param>
+    /// <param name="notes">Receives a warning for each rule that the job breaks, and that a policy may relax.</param>
     /// <exception cref="FaultException">FA-4100: the job publishes too large a table.</exception>
     public static void Check(JobPlan job, string file, List<string> notes)
     {
@@ -18,6 +18,9 @@ internal static class DefaultLimits
         if (job.MinimumCount < limits.MinimumCount)
             notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses "
                 + $"less than {limits.MinimumCount} ({FaultNumber.CountBelowPolicy.Code()}).");
+        if (PolicyRules.CheckTraining(limits, job).Refusal is { } refusal)
+            notes.Add("The job trains by gradient steps without noise. A hospital with a new policy would refuse it "
+                + $"({refusal.Number.Code()}).");
         var analysis = AnalysisCatalog.Create(job).Limits;
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
             notes.Add($"The job has patients-per-coefficient = {analysis.PatientsPerCoefficient}. A hospital with the "

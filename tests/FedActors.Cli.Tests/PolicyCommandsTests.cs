@@ -76,7 +76,9 @@ public sealed class PolicyCommandsTests
     public async Task A_job_without_noise_is_refused_where_noise_is_required_and_allowed_where_it_is_not()
     {
         Assert.That(await Test("", "mode = off"), Is.EqualTo((int)ExitCode.Refused));
-        Assert.That(await Test("without-noise = any-hospitals", "mode = off"), Is.Zero);
+        Assert.That(await Test("without-noise = any-hospitals", "mode = off"), Is.EqualTo(2));
+        Assert.That(
+            await Test("without-noise = any-hospitals, training-without-noise = allow", "mode = off"), Is.Zero);
     }
 
     [Test]

@@ -180,10 +180,53 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
             "Study second: pending", "Who asks", "Why", "Which patients and columns", "What leaves the hospital",
-            "Who can read it", "Privacy budget", "Remaining risks", "How to decide, and how to stop",
+            "Settings of job old (planned)", "Who can read it", "Privacy budget", "Remaining risks",
+            "How to decide, and how to stop",
         ]));
         Assert.That(lines, Has.One.Contains("those with x >= 8").And.One.Contains("today 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
+    }
+
+    [Test]
+    public void The_page_says_first_that_a_model_from_gradient_steps_can_contain_rows_and_that_the_node_refuses_it()
+    {
+        var lines = ShowJob("trained", "").Split('\n');
+
+        Assert.That(lines[2], Is.EqualTo(ApprovalPage.WarningsHeading));
+        Assert.That(lines[3], Does.StartWith("  This model can contain your patients' rows."));
+        Assert.That(lines, Has.One.Contains("will refuse job job. FA-6044").And.None.Contains("No row leaves"));
+    }
+
+    [TestCase("inputs.x.centre = -3", "inputs.x.centre -3")]
+    [TestCase("training.learning-rate = 10", "training.learning-rate 10")]
+    [TestCase("evaluation.held-out = 0", "evaluation.held-out 0")]
+    [TestCase("model { kind = mlp, hidden = [40, 3] }", "model.hidden [40, 3]")]
+    public void The_page_lists_each_setting_that_differs_from_its_default(string keys, string row)
+    {
+        var lines = ShowJob("second", $"{keys}, minimum-count = 5").Split('\n').Select(ApprovalPage.Clean);
+
+        Assert.That(lines, Has.One.EqualTo($"    {row}").And.None.Contains("minimum-count"));
+    }
+
+    [Test]
+    public void The_page_prints_the_parsed_filter()
+    {
+        var gap = new string('\u00a0', 6000);
+
+        var page = ShowJob("second", $"analysis = describe, where = \"x>=2{gap}&x<9\"");
+
+        Assert.That(page, Does.Contain("those with x >= 2 & x < 9."));
+    }
+
+    [Test]
+    public void A_job_file_is_shown_without_marks_that_reorder_it_or_blanks_that_push_it_away() => Assert.That(
+        ApprovalPage.CleanLines("job {\n\n\u00a0\n  a = \u202eb\u00a0\u2003\u200b c\n}"),
+        Is.EqualTo("job {\n  a = b c\n}"));
+
+    private string ShowJob(string study, string keys)
+    {
+        Receive(study, plan => plan with { Jobs = [SmallFederation.JobText("job", keys)] });
+        return $"{ApprovalPage.Write(Officer.Review(study))}";
     }
 
     private DateTimeOffset Now => _clock.GetUtcNow();

@@ -46,6 +46,9 @@ internal sealed class AuditedHospitals : IDisposable
     /// <summary>Each patient has this many equal rows.</summary>
     public int Visits { get; set; } = 1;
 
+    /// <summary>Whether the policies say <c>training-without-noise = allow</c>.</summary>
+    public bool AllowsTraining { get; set; } = true;
+
     /// <summary>What the hospitals have answered in the last job, before masking. Training is not among it.</summary>
     public IReadOnlyList<Answer> Answers => [.. _answers];
 
@@ -85,8 +88,9 @@ internal sealed class AuditedHospitals : IDisposable
         foreach (var (number, name) in "abc".Index())
             hospitals[new HospitalId($"{name}")] = Load($"{name}", number);
         var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
+        var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = AllowsTraining };
         using var policies = SimulatedPrivacy.Open(
-            null, sizes, TimeProvider.System, (_, policy) => policy with { Updates = PolicyFile.DefaultUpdates });
+            null, sizes, TimeProvider.System, (_, policy) => policy with { Updates = limits });
         return (await InProcessFederation.AnalyseAsync(job, AnalysisCatalog.Create, hospitals, policies)).Result;
     }
 

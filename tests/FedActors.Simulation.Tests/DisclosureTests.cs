@@ -36,6 +36,70 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.StartsWith("'x' has no two values"));
     }
 
+    // The third audit's whole-table comes first: its one step carried all rows.
+    [TestCase("model { kind = mlp, hidden = [4000], activation = relu }, inputs.age { centre = 30, scale = 15 }\n"
+        + "training { rounds = 1, local-steps = 1, learning-rate = 10, l2 = 0 }")]
+    [TestCase("inputs = [age], training { algorithm = fedavg, rounds = 1 }")]
+    [TestCase("inputs = [age], training { algorithm = fedadam, rounds = 1 }, secure-aggregation.enabled = off")]
+    public void A_new_policy_refuses_all_training_by_gradient_steps_without_noise_before_any_sum(string keys)
+    {
+        _hospitals.AllowsTraining = false;
+
+        var refusal = Fail($"target = died\n{keys}");
+
+        Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
+            Is.EqualTo((FaultNumber.TrainingNeedsNoise, ExitCode.Refused)));
+        Assert.That(_hospitals.Answers, Is.Empty);
+    }
+
+    [Test]
+    public async Task Only_a_model_from_gradient_steps_without_noise_warns_first_that_it_can_contain_rows()
+    {
+        var trained = await _hospitals.RunAsync($"{Train}, inputs = [age, x]");
+        _hospitals.AllowsTraining = false;
+        var exact = await _hospitals.RunAsync("target = died, inputs = [age, x]");
+
+        Assert.That($"{trained.Warnings[0]}", Does.StartWith("FA-4104: This model can contain your patients' rows."));
+        Assert.That(exact.Warnings.Select(warning => warning.Code), Is.Not.Empty.And.No.Member("FA-4104"));
+    }
+
+    // 480 patients train. A job's own number of patients does not count.
+    [TestCase("patients-per-coefficient = 161, patients = 100000", "fewer than 161 patients for each")]
+    [TestCase("patients-per-coefficient = 2", "patients-per-coefficient requires at least 3")]
+    public void An_exact_fit_of_train_needs_enough_patients_for_each_coefficient(string keys, string cause)
+    {
+        var refusal = Fail($"target = died, inputs = [age, crea], {keys}");
+
+        Assert.That(refusal.Message, Does.StartWith("FA-4100").And.Contain(cause));
+        Assert.That(refusal.ExitCode, Is.EqualTo(ExitCode.Refused));
+        Assert.That(_hospitals.Answers.Select(answer => answer.Question), Has.No.Member("FitQuestion"));
+    }
+
+    [Test]
+    public async Task An_exact_fit_of_train_runs_with_just_enough_patients_for_each_coefficient()
+    {
+        var result = await _hospitals.RunAsync("target = died, inputs = [age, crea], patients-per-coefficient = 160");
+
+        Assert.That(result.Converged, Is.True);
+    }
+
+    // The third audit's net-benefit. Hundreds of predictions differ, so neighbouring thresholds part single patients.
+    [Test]
+    public async Task Two_shown_points_of_the_net_benefit_differ_by_no_patient_or_by_several()
+    {
+        _hospitals.X = "(range + 0.5) / 600";
+        _hospitals.DeclaredX = "type = number";
+        var risks = Enumerable.Range(1, 100).Select(k => FormattableString.Invariant($"{0.2 + k / 400.0}"));
+
+        var result = await _hospitals.RunAsync(
+            $"analysis = validate, target = died, prediction = x, thresholds = [{string.Join(", ", risks)}]");
+
+        var shown = result.FindCurve("net-benefit")!.Points.Where(point => !double.IsNaN(point[1]));
+        var above = shown.Select(point => Enumerable.Range(0, 600).Count(k => (k + 0.5) / 600 >= point[0])).ToList();
+        Assert.That(above.Zip(above.Skip(1), (first, next) => first - next).ToList(),
+            Has.Count.GreaterThan(20).And.All.InRange(5, 6));
+    }
+
     // The second half of model-leak, and one-patient: a job for the oldest patient alone.
     [TestCase("model.kind = linear-regression, training.algorithm = newton, target = crea, inputs = [age]")]
     [TestCase($"{Describe}, inputs = [crea, hiv]")]

@@ -151,6 +151,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         return Office.NodeFile(hospital, $$"""
             hospital {
               without-noise = any-hospitals
+              training-without-noise = allow
               {{section}}
               datasets.ward {
                 query = "SELECT x, y = 'a' AS y, {{heldOut}} AS held_out FROM 'p.csv'"
@@ -170,7 +171,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     {
         // A running node must never see half a file.
         var file = Office.PathOf(hospital, "policy.conf");
-        File.WriteAllText($"{file}.new", $"policy {{ scope = ward, nominal-patients = 8\n{rules} }}");
+        File.WriteAllText($"{file}.new",
+            $"policy {{ scope = ward, nominal-patients = 8, training-without-noise = allow\n{rules} }}");
         File.Move($"{file}.new", file, overwrite: true);
         var key = HoldoutKeyFile.BesideLedger(LedgerFile(hospital));
         if (!File.Exists(key))

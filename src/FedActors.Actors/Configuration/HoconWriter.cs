@@ -21,6 +21,22 @@ public static partial class HoconWriter
     /// <summary>A list of texts, as a value in a tree of settings.</summary>
     public static JsonArray List(IEnumerable<string> texts) => [.. texts.Select(text => (JsonNode)text)];
 
+    /// <summary>Each value of a tree of settings, with its whole path.</summary>
+    public static IEnumerable<(string Key, string Value)> Flatten(JsonObject settings)
+    {
+        foreach (var (name, value) in settings)
+        {
+            var key = WriteText(name);
+            if (value is not JsonObject { Count: > 0 } section)
+            {
+                yield return (key, WriteValue(value!));
+                continue;
+            }
+            foreach (var inner in Flatten(section))
+                yield return ($"{key}.{inner.Key}", inner.Value);
+        }
+    }
+
     private static string WriteSetting(KeyValuePair<string, JsonNode?> setting)
     {
         var key = WriteText(setting.Key);

@@ -41,7 +41,13 @@ public static class IdleSettings
             "evaluation.threshold", "evaluation.specificity");
         var uncapped = new Rule(plan.Privacy.Mode == PrivacyMode.Off, "exact sums cap no hospital",
             "set analysis = train", "secure-aggregation.weight-cap");
-        return [withoutTraining, withoutModel, withoutProgram, withoutTest, uncapped, .. ListForPrivacy(plan.Privacy)];
+        var withoutFit = new Rule(plan.Analysis != "regression", "the job publishes no exact fit",
+            "set analysis = regression", "patients-per-coefficient");
+        return
+        [
+            withoutTraining, withoutModel, withoutProgram, withoutTest, withoutFit, uncapped,
+            .. ListForPrivacy(plan.Privacy),
+        ];
     }
 
     private static IEnumerable<Rule> ListForAlgorithm(JobPlan plan)
@@ -53,6 +59,7 @@ public static class IdleSettings
             "cohort.minimum-sample-share", "secure-aggregation.range", "secure-aggregation.weight-cap",
             "evaluation.keep", "evaluation.patience");
         yield return Reserve("cohort.patience", Algorithm.Newton);
+        yield return Reserve("patients-per-coefficient", Algorithm.Newton);
         yield return Reserve("training.proximal-mu", Algorithm.FedProx);
         yield return Reserve("training.momentum", Algorithm.FedAvgM);
         yield return Reserve("training.beta1", Algorithm.FedAdam, Algorithm.FedYogi);

@@ -26,6 +26,8 @@ public sealed class JobFile
 
     private string Text { get; init; } = "";
 
+    private Config Defaults { get; init; } = Reference.Config;
+
     /// <summary>Whether <see cref="Read"/> may open the files that the text names. A hub never does so for a submitted
     /// job: the text comes from another machine.</summary>
     internal bool MayOpenFiles { get; set; } = true;
@@ -68,11 +70,18 @@ public sealed class JobFile
             set = Merge(Parse($"job.model {{ kind = external, network = {kind} }}", path), set);
         var given = Merge(set, own);
         written.UnionWith(ListKeys(ProfileOf(given)));
-        var file = own.WithFallback(ChooseDefaults(given, kind)).WithFallback(Reference.Config);
+        var defaults = ChooseDefaults(given, kind).WithFallback(Reference.Config);
+        var file = own.WithFallback(defaults);
         var config = Merge(set, file);
         if (ProfileOf(config) is { } profile)
             config = Merge(set, profile.WithFallback(file));
-        return new JobFile(path, config) { WrittenKeys = written, OverriddenKeys = overridden, Text = text };
+        return new JobFile(path, config)
+        {
+            WrittenKeys = written,
+            OverriddenKeys = overridden,
+            Text = text,
+            Defaults = defaults,
+        };
     }
 
     /// <summary>Kinds of models that are short for an external program with a network.</summary>
@@ -183,6 +192,15 @@ public sealed class JobFile
         // A second reader would apply the profile again, and undo the overrides.
         (job["privacy"] as JsonObject)?.Remove("profiles");
         return job;
+    }
+
+    /// <summary>The settings that differ from the defaults of such a job, sorted. A key is the whole path below
+    /// <c>job</c>, and a value is HOCON.</summary>
+    public IEnumerable<(string Key, string Value)> ListChangedSettings()
+    {
+        var defaults = HoconWriter.Flatten(HoconReader.Of(Defaults, "job", Path, []).ToTree()).ToHashSet();
+        return HoconWriter.Flatten(ListSettings()).Where(setting => !defaults.Contains(setting))
+            .OrderBy(setting => setting.Key, StringComparer.Ordinal);
     }
 
     /// <summary>A job file with all settings that have an effect, and without the data section.</summary>

@@ -173,6 +173,10 @@ public static class NodeFile
             {
                 Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                     TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
+                Limits = PolicyFile.DefaultUpdates with
+                {
+                    AllowsTrainingWithoutNoise = PolicyFile.AllowsTrainingWithoutNoise(reader),
+                },
                 OptedOut = reader.FilePath("opted-out", "") is { Length: > 0 } optedOut ? optedOut : null,
                 ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
                 Management = ReadManagement(reader.Section("management")),

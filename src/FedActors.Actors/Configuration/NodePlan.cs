@@ -3,6 +3,7 @@ using System.Net;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Actors.Configuration;
@@ -111,6 +112,9 @@ public sealed record HospitalPlan(
 {
     /// <summary>The addresses to try: those in the node file, else those that the office has published.</summary>
     public ImmutableArray<HostPort> ChooseHubs(ImmutableArray<HostPort> published) => Hubs.IsEmpty ? published : Hubs;
+
+    /// <summary>The limits on jobs, if the hospital has no policy.</summary>
+    public UpdateLimits Limits { get; init; } = PolicyFile.DefaultUpdates;
 
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];

@@ -41,6 +41,10 @@ public static class PolicyFile
         return faults.Count == 0 ? policy : throw new FaultException(faults);
     }
 
+    /// <summary>Reads the key <c>training-without-noise</c> of a policy or a node file.</summary>
+    internal static bool AllowsTrainingWithoutNoise(HoconReader reader) =>
+        reader.OneOf("training-without-noise", ["refuse", "allow"]) == "allow";
+
     private static HospitalPolicy Read(HoconReader reader)
     {
         var scope = reader.Text("scope");
@@ -87,6 +91,7 @@ public static class PolicyFile
         reader.Integer("maximum-weights", 1, 1_000_000_000),
         reader.Integer("minimum-weight-cap", 1, 16_777_216))
     {
+        AllowsTrainingWithoutNoise = AllowsTrainingWithoutNoise(reader),
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
         PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),

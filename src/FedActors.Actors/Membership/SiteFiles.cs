@@ -87,9 +87,12 @@ public sealed class SiteFiles(string folder)
           secure-aggregation-required = on
           minimum-count = 5
 
-          # CHECK: studies with noise are refused until you list a mode, such as patient-local. Then also set
-          # nominal-patients to a public, rounded number of your patients, and check the budget.
-          modes = []
+          # CHECK: a model that is trained by gradient steps without noise can contain your patients' rows.
+          training-without-noise = refuse
+
+          # CHECK: studies with noise are possible. Set nominal-patients to a public, rounded number of your patients,
+          # and check the budget.
+          modes = [patient-local, patient-distributed]
           nominal-patients = 1000
           epsilon-lifetime = 4
           epsilon-per-job = 2

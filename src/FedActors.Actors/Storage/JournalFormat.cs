@@ -11,7 +11,7 @@ namespace FedActors.Actors.Storage;
 internal static class JournalFormat
 {
     /// <summary>Raise this number if stored bytes change their shape or their meaning.</summary>
-    public const int Version = 5;
+    public const int Version = 6;
 
     private const string Table = "journal_format";
 

@@ -9,7 +9,7 @@ namespace FedActors.Actors.Transport;
 internal static class ProtocolVersion
 {
     /// <summary>Raise this number if a message, a hash or a sum changes its shape or its meaning.</summary>
-    public const int Current = 5;
+    public const int Current = 6;
 
     // The version of a peer that names none.
     private const int Unnamed = 1;

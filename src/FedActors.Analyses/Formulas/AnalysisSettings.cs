@@ -58,16 +58,6 @@ internal sealed class AnalysisSettings
     public bool ReadSwitch(string key) =>
         ReadChoice(key, "off", "on", "off", "true", "false", "yes", "no") is "on" or "true" or "yes";
 
-    public int ReadWhole(string key, int minimum, int otherwise)
-    {
-        if (!Has(key))
-            return otherwise;
-        if (int.TryParse(ReadText(key), out var number) && number >= minimum)
-            return number;
-        throw Refuse(FaultNumber.ValueOutOfRange, key, $"'{ReadText(key)}' is out of range.",
-            $"Write a whole number from {minimum} on.");
-    }
-
     /// <summary>The items of a list, as they were written; empty if the key is absent.</summary>
     public ImmutableArray<string> ReadList(string key) => _values[key] switch
     {

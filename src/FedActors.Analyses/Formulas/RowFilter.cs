@@ -21,6 +21,9 @@ public sealed class RowFilter
     /// <summary>The columns that the filter reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns => _condition?.Columns.Sort(StringComparer.Ordinal) ?? [];
 
+    /// <summary>The filter as R writes it; empty if it keeps every row.</summary>
+    public string Text => _condition?.Name ?? "";
+
     /// <summary>The filter of a job.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
     public static RowFilter Parse(JobPlan job) => Parse(job.Where, new DataDictionary(job.Dictionary));

@@ -72,7 +72,7 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         var numbers = new double[2 * method.Columns];
         var counts = new CohortCounts(regression.Selection, CohortCounts.Count(regression.Selection, patients));
         var minimum = regression.Job.MinimumCount;
-        var fewest = Math.Max(minimum, (double)method.Columns * regression.Settings.PatientsPerCoefficient);
+        var fewest = Math.Max(minimum, (double)method.Columns * regression.Job.PatientsPerCoefficient);
         if (counts.Used < fewest || counts.FindSmallGroup(minimum) is not null)
             return numbers;
         if (TryFit(method, await input.Read(patients, stop)) is not { } estimates)

@@ -88,7 +88,6 @@ internal sealed class RegressionJob
             + "some patients.", "Correct the weights, or leave these patients out with job.where.");
     }
 
-    // With few patients for each coefficient, the coefficients reproduce the patients.
     private void CheckCoefficients(CohortCounts counts)
     {
         foreach (var model in Models)
@@ -97,11 +96,7 @@ internal sealed class RegressionJob
             if (coefficients == 0)
                 throw model.Formula.Refuse(
                     "The formula has no coefficient for these patients.", "Add a term that varies.");
-            if (counts.Used < (double)coefficients * Settings.PatientsPerCoefficient)
-                throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
-                    $"The formula has {coefficients} coefficients, but the job has fewer than "
-                    + $"{Settings.PatientsPerCoefficient} patients for each.", $"job.{model.Formula.Binder.Source.Key}",
-                    "Use fewer terms, or select more patients."));
+            CoefficientRule.Check(Job, coefficients, counts.Used, $"job.{model.Formula.Binder.Source.Key}");
         }
     }
 
@@ -117,7 +112,7 @@ internal sealed class RegressionJob
         {
             Work = work,
             MostCells = CellsOfCoefficient * Models.Max(model => model.WidestDesign.Columns.Length),
-            PatientsPerCoefficient = Settings.PatientsPerCoefficient,
+            PatientsPerCoefficient = Job.PatientsPerCoefficient,
         };
     }
 }

@@ -8,9 +8,6 @@ namespace FedActors.Analyses.Regression;
 /// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
 internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
 {
-    /// <summary>The default of a job, and of a hospital's policy.</summary>
-    private const int UsualPatientsPerCoefficient = 3;
-
     public Expression? Weights { get; private init; }
 
     /// <summary>The model of the treatment; null without propensity weights.</summary>
@@ -23,13 +20,11 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
 
     public bool LeavesOneHospitalOut { get; private init; }
 
-    public int PatientsPerCoefficient { get; private init; }
-
     /// <exception cref="FaultException">A key is unknown or wrong, or does not fit another.</exception>
     public static RegressionSettings Read(JobPlan job)
     {
         var keys = new AnalysisSettings(job, "family", "formula", "weights", "errors", "ties", "firth", "propensity",
-            "by-hospital", "leave-one-hospital-out", "patients-per-coefficient");
+            "by-hospital", "leave-one-hospital-out");
         var family = keys.ReadChoice("family", null, "gaussian", "binomial", "poisson", "negative-binomial", "cox");
         var propensity = keys.ReadSection("propensity", "formula", "estimand");
         var method = ReadMethod(keys, family);
@@ -40,7 +35,6 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
             Estimand = propensity?.ReadChoice("estimand", "ate", "ate", "att", "overlap") ?? "",
             IsByHospital = keys.ReadSwitch("by-hospital"),
             LeavesOneHospitalOut = keys.ReadSwitch("leave-one-hospital-out"),
-            PatientsPerCoefficient = keys.ReadWhole("patients-per-coefficient", 1, UsualPatientsPerCoefficient),
         };
         settings.CheckCombination(keys, method);
         return settings;

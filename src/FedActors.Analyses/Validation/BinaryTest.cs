@@ -103,7 +103,7 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             .Add(TabulateThresholds(histogram, tally, fewestRows))
             .Add(NameRoc(TraceRoc(histogram, ranks, fewestRows)))
             .Add(NameCalibration(ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundShare())))
-            .Add(TraceNetBenefit(tally, found.Denominator, rows, new SmallCounts(result.MinimumCount)))
+            .Add(TraceNetBenefit(tally, found.Denominator, rows, fewestRows, new SmallCounts(result.MinimumCount)))
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
@@ -134,13 +134,18 @@ internal sealed class BinaryTest(double share, double threshold, double specific
     }
 
     // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565. A point tells how many patients are above its risk.
-    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, SmallCounts small)
+    // So each step between two shown points holds no row or several, as in the ROC curve.
+    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, double fewestRows, SmallCounts small)
     {
         var points = new List<double[]>();
+        var lastShown = rows;
         foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(DecisionLength)))
         {
             var harm = risk / (1 - risk);
-            var isHidden = above[2..].Any(small.IsSmall);
+            var step = lastShown - above[0] - above[1];
+            var isHidden = above[2..].Any(small.IsSmall) || step > 0 && step < fewestRows;
+            if (!isHidden)
+                lastShown -= step;
             var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
             points.Add([risk, benefit, (cases - harm * (rows - cases)) / rows]);
         }

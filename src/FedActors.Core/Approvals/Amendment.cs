@@ -4,8 +4,8 @@ namespace FedActors.Core.Approvals;
 
 /// <summary>
 /// The rules for a job that its approved study has not planned. With noise, it runs within the study's budget. Without
-/// noise, it waits for the officer, unless the approval allows a number of such jobs. With arithmetic, or with figures
-/// of single hospitals, it always waits.
+/// noise, it waits for the officer, unless the approval allows a number of such jobs. It always waits if it trains without
+/// noise, has arithmetic, or shows figures of single hospitals.
 /// </summary>
 public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry entry)
 {
@@ -15,10 +15,11 @@ public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry ent
     public bool UsesAllowance => entry.Decision is null && !_job.HasNoise;
 
     /// <summary>What no allowance covers in this job; null if there is nothing.</summary>
-    public string? Concern => _job.Limits switch
+    public string? Concern => _job switch
     {
-        { ShowsHospitals: true } => "shows figures of single hospitals",
-        { HasArithmetic: true } => "computes with columns",
+        { Plan.TrainsWithoutNoise: true } => "trains a model without noise",
+        { Limits.ShowsHospitals: true } => "shows figures of single hospitals",
+        { Limits.HasArithmetic: true } => "computes with columns",
         _ => null,
     };
 

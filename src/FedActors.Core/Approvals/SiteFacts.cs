@@ -1,5 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Approvals;
@@ -11,6 +12,9 @@ public sealed record SiteFacts(HospitalId Hospital, Roster Roster, WithoutNoise 
 {
     /// <summary>Why the policy file cannot be used; null if it can.</summary>
     public Fault? PolicyFault { get; init; }
+
+    /// <summary>The hospital's limits on jobs; null if it has none.</summary>
+    public UpdateLimits? Limits { get; init; }
 
     /// <summary>That of the open ledger; null if the hospital has none.</summary>
     public Population? Population { get; init; }

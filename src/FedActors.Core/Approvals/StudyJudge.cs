@@ -141,15 +141,22 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     private Answer? JudgeNoise(JobEntry job, StudyEntry study)
     {
         if (!Read(job).HasNoise)
-            return site.WithoutNoise == WithoutNoise.Refuse
-                ? Refuse(job, FaultNumber.ModeNotAllowed, "This hospital's policy refuses jobs without noise.")
-                : null;
+            return JudgeWithoutNoise(job);
         if (site.Population is not null && site.Population != book.Population?.Population)
             return Wait(job, FaultNumber.PopulationChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         if (study.Approval!.Patients > site.MostPatients)
             return Wait(
                 job, FaultNumber.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
+        return null;
+    }
+
+    private Answer? JudgeWithoutNoise(JobEntry job)
+    {
+        if (site.WithoutNoise == WithoutNoise.Refuse)
+            return Refuse(job, FaultNumber.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
+        if (site.Limits is { } limits && PolicyRules.CheckTraining(limits, Read(job).Plan).Refusal is { } refusal)
+            return Refuse(job, refusal.Number, $"{refusal.What} {refusal.Fix}");
         return null;
     }
 

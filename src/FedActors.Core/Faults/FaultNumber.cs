@@ -118,6 +118,7 @@ public enum FaultNumber
     GroupHidden = 4101,
     AssumptionDoubtful = 4102,
     EstimateMissing = 4103,
+    ModelHoldsRows = 4104,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,
@@ -182,6 +183,7 @@ public enum FaultNumber
     UpdateAgainstPolicy = 6040,
     ModelOutOfBounds = 6041,
     TooManyAttempts = 6042,
+    TrainingNeedsNoise = 6044,
     NoiseShareTooSmall = 6050,
     LedgerReplaced = 6060,
     LedgerOfAnotherVersion = 6061,

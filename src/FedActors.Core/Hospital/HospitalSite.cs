@@ -67,9 +67,10 @@ public sealed record HospitalSite(
     public SiteFacts Describe(DateTimeOffset now)
     {
         var security = Renewed().Security!;
-        var facts = new SiteFacts(Hospital, security.Roster, security.Policy.WithoutNoise, now);
+        var facts = new SiteFacts(Hospital, security.Roster, security.Policy.WithoutNoise, now) { Limits = Updates };
         return Privacy is null ? facts : facts with
         {
+            Limits = Privacy.Policy.Updates,
             PolicyFault = Privacy.PolicyFault,
             Population = Privacy.Ledger is { Ledger: var ledger } ? Population.Identify(ledger) : null,
             LedgerReconciledAt = Privacy.Ledger?.Ledger.ReconciledAt ?? -1,

@@ -158,7 +158,9 @@ public readonly record struct ParticipationState
         if (job.IsExactFit)
             return RefusePlan(offer, step with { Training = job.Training }, facts);
         var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
-        return limits is null ? null : PolicyRules.CheckAlgorithm(limits, job).Refusal;
+        if (limits is null)
+            return null;
+        return PolicyRules.CheckTraining(limits, job).Refusal ?? PolicyRules.CheckAlgorithm(limits, job).Refusal;
     }
 
     // The first rule that the plan breaks. Without a policy, nobody has agreed to the cost of a job with noise. Limits

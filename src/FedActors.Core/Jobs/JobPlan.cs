@@ -81,6 +81,10 @@ public sealed record JobPlan(
     /// unless <see cref="HasOwnSettings"/>.</summary>
     public string Settings { get; init; } = "";
 
+    [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
+        + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    public int PatientsPerCoefficient { get; init; } = 3;
+
     /// <summary>Whether the analysis reads its columns from its <see cref="Settings"/>, and not from the keys inputs
     /// and target.</summary>
     public bool HasOwnSettings => Analysis is not (Train or Describe);
@@ -145,6 +149,10 @@ public sealed record JobPlan(
 
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
     public bool IsExactFit => Training.Algorithm == Algorithm.Newton;
+
+    /// <summary>Whether the job trains by gradient steps, or by a program, and adds no noise. A few such steps can
+    /// carry every row, whatever the model's size and settings are.</summary>
+    public bool TrainsWithoutNoise => Privacy.Mode == PrivacyMode.Off && !IsSum && !IsExactFit;
 
     /// <summary>Count of numbers in one hospital's update or answer.</summary>
     public int UpdateLength => IsSum ? Math.Max(1, AnswerLength) : Training.UpdateLength(Model.Layout);

@@ -107,6 +107,13 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
         Page, $"The policy's {Rule} requires {Allowed}. The job has {Asked}.",
         "Change the job, or ask the hospital's data officer to change the policy.");
 
+    /// <summary>The job trains by gradient steps without noise, and the policy does not allow that by name.</summary>
+    public sealed record TrainingNeedsNoise() : PrivacyRefusal(
+        FaultNumber.TrainingNeedsNoise,
+        "The policy refuses training by gradient steps without noise, because such a model can contain patients' rows.",
+        "Add noise (job.privacy.mode), or use the exact fit of a regression. Only the hospital's data officer can set "
+            + "training-without-noise = allow.");
+
     /// <summary>The job and the hospital's data define a patient differently.</summary>
     /// <param name="Asked">The job's patient-id.</param>
     /// <param name="Own">The column that identifies a patient in the hospital's data. Null if each row is a

@@ -20,6 +20,9 @@ public sealed record RuleVerdict(string Rule, string Asked, string Allowed, Priv
 /// </summary>
 public static class PolicyRules
 {
+    /// <summary>What the approval page and the report say first about training without noise.</summary>
+    public const string RowsWarning = "This model can contain your patients' rows.";
+
     /// <summary>One verdict for each rule, in a fixed order. The job may run if there is no refusal.</summary>
     /// <param name="terms">The privacy cost of the plan; null for a plan without noise.</param>
     /// <param name="cohort">Hospitals invited; null before a round is opened.</param>
@@ -145,12 +148,14 @@ public static class PolicyRules
         var capped = Rule("minimum-weight-cap",
             plan.Privacy.Mode != PrivacyMode.Off || !plan.SecureAggregation.Enabled || cap >= limits.MinimumWeightCap,
             $"weight-cap {cap}", $"at least {limits.MinimumWeightCap} in secure sums without noise");
+        ImmutableArray<RuleVerdict> method =
+            plan.TrainsWithoutNoise ? [CheckTraining(limits, plan), algorithms] : [algorithms];
         // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
         if (plan.Model.IsUnknownProgram)
-            return [algorithms, enough, capped, counts];
+            return [.. method, enough, capped, counts];
         return
         [
-            algorithms,
+            .. method,
             enough,
             Rule("minimum-range-per-path", range >= limits.MinimumRangePerPath * path,
                 $"range {Text(range)} for a path of {Text(path)} (local-steps times learning-rate)",
@@ -186,6 +191,15 @@ public static class PolicyRules
                 $"at least {limits.PatientsPerCoefficient}");
         return Verdict("maximum-cells", analysis.MostCells <= limits.MaximumCells, FaultNumber.TableTooLarge,
             $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
+    }
+
+    /// <summary>Whether the hospital allows the job to train without noise. Any other job passes.</summary>
+    public static RuleVerdict CheckTraining(UpdateLimits limits, JobPlan job)
+    {
+        var isRefused = job.TrainsWithoutNoise && !limits.AllowsTrainingWithoutNoise;
+        return new RuleVerdict("training-without-noise", "gradient steps without noise",
+            limits.AllowsTrainingWithoutNoise ? "nothing" : "noise, or an exact fit",
+            isRefused ? new PrivacyRefusal.TrainingNeedsNoise() : null);
     }
 
     /// <summary>Whether the hospital allows the plan's algorithm.</summary>

@@ -33,6 +33,9 @@ public sealed record UpdateLimits(
     long MaximumWeights,
     long MinimumWeightCap)
 {
+    /// <summary>Whether the hospital takes part in a job that <see cref="JobPlan.TrainsWithoutNoise"/>.</summary>
+    public bool AllowsTrainingWithoutNoise { get; init; }
+
     /// <summary>The smallest <see cref="JobPlan.MinimumCount"/>.</summary>
     public long MinimumCount { get; init; } = 5;
 

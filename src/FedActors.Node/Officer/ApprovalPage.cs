@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using FedActors.Actors.Configuration;
+using FedActors.Analyses.Formulas;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -18,9 +20,20 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     public const string CommandsHeading = "How to decide, and how to stop";
 
     private const int Width = 100;
+    private const int WidestKey = 40;
+
+    // The page says these in its own words. The hospital compares the dictionary with its own, and ignores job.data.
+    private static readonly string[] KeysInWords = ["name", "dataset", "where", "dictionary", "data"];
 
     /// <param name="Paragraphs">A paragraph that begins with spaces belongs to the one before.</param>
-    public sealed record Section(string Heading, ImmutableArray<string> Paragraphs);
+    public sealed record Section(string Heading, ImmutableArray<string> Paragraphs)
+    {
+        /// <summary>A table below the paragraphs.</summary>
+        public ImmutableArray<Setting> Settings { get; init; } = [];
+    }
+
+    /// <summary>A setting of a job that differs from its default.</summary>
+    public sealed record Setting(string Key, string Value);
 
     public static ApprovalPage Write(StudyReview review)
     {
@@ -31,6 +44,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             Collect("Why", DescribePurpose(review.Plan)),
             Collect("Which patients and columns", DescribeData(review)),
             Collect("What leaves the hospital", DescribeJobs(review)),
+            .. review.Plan.Jobs.Zip(review.Planned, (text, job) => TabulateSettings(job, "planned", text)),
+            .. review.Amendments.Select(job => TabulateSettings(review.Read(job), "not planned", job.Signed.Text)),
             Collect("Who can read it", DescribeReaders(review)),
             Collect("Privacy budget", DescribeBudget(review)),
             Collect("Remaining risks", DescribeRisks(review)),
@@ -42,21 +57,63 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     }
 
     /// <summary>What one job of the study asks, as the page says it.</summary>
-    public static Section Describe(StudyJob job, string stage) => Collect(job.Plan.ShortName, DescribeJob(job, stage));
+    /// <param name="text">The job's signed text.</param>
+    public static Section Describe(StudyJob job, string stage, string text) =>
+        Collect(job.Plan.ShortName, DescribeJob(job, stage)) with { Settings = ListSettings(job, text) };
 
-    /// <summary>A researcher's text without characters that could hide or reorder words. Nothing is cut off.</summary>
-    public static string Clean(string text) => string.Concat(text.EnumerateRunes().Select(letter =>
-        Rune.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format
-            or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator ? new Rune(' ') : letter));
+    /// <summary>A researcher's text without characters that could hide, reorder or push away words. Each run of them,
+    /// and of spaces, becomes one space. Nothing is cut off, and the line keeps its indent.</summary>
+    public static string Clean(string text)
+    {
+        var indent = Math.Min(text.Length - text.TrimStart(' ').Length, WidestKey);
+        var visible = string.Concat(text.EnumerateRunes().Select(letter => IsBlank(letter) ? new Rune(' ') : letter));
+        return new string(' ', indent) + string.Join(' ', visible.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+    }
+
+    /// <summary>As <see cref="Clean"/>, for a file. Blank lines are left out.</summary>
+    public static string CleanLines(string text) =>
+        string.Join('\n', text.Split('\n').Select(Clean).Where(line => !string.IsNullOrWhiteSpace(line)));
 
     /// <summary>The page for a terminal or a printer.</summary>
     public override string ToString()
     {
         var lines = new List<string> { $"Study {Study}: {Verdict}" };
         foreach (var section in Sections)
+        {
             lines.AddRange(["", section.Heading, .. section.Paragraphs.SelectMany(Wrap)]);
+            lines.AddRange(AlignSettings(section.Settings));
+        }
         return string.Join('\n', lines);
     }
+
+    private static bool IsBlank(Rune letter) => Rune.IsWhiteSpace(letter)
+        || Rune.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format;
+
+    private static IEnumerable<string> AlignSettings(ImmutableArray<Setting> settings)
+    {
+        var width = Math.Min(WidestKey, settings.Select(setting => setting.Key.Length).DefaultIfEmpty().Max());
+        foreach (var (key, value) in settings)
+        {
+            var lines = Wrap(new string(' ', width + 4) + value).ToList();
+            yield return $"    {key.PadRight(width)}  {lines[0].TrimStart()}";
+            foreach (var line in lines.Skip(1))
+                yield return line;
+        }
+    }
+
+    private static Section TabulateSettings(StudyJob job, string stage, string text)
+    {
+        var settings = ListSettings(job, text);
+        var lead = settings.IsEmpty ? "All settings have their defaults." : "These settings differ from the defaults:";
+        return new Section($"Settings of job {job.Plan.ShortName} ({stage})", [lead]) { Settings = settings };
+    }
+
+    private static ImmutableArray<Setting> ListSettings(StudyJob job, string text) =>
+    [
+        .. JobFile.Of(text, job.Plan.Name, []).ListChangedSettings()
+            .Where(setting => !KeysInWords.Contains(setting.Key.Split('.')[0]))
+            .Select(setting => new Setting(Clean(setting.Key), Clean(setting.Value))),
+    ];
 
     // Only headings begin at the margin. So no text of a researcher can look like one.
     private static IEnumerable<string> Wrap(string paragraph)
@@ -142,7 +199,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
 
     private static IEnumerable<string> DescribeJobs(StudyReview review)
     {
-        yield return "No row leaves. For each job, the node sends sums over its patients, and records each one first.";
+        yield return "For each job, the node sends sums over its patients, and records each one first. Without noise, "
+            + "sums can reveal patients.";
         foreach (var job in review.Planned)
         {
             var arrived = review.Study.Jobs.Find(known => known.Name == job.Plan.Name
@@ -161,7 +219,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return allowed == 0
             ? "Any other job without noise waits for your decision."
             : $"You have allowed {allowed} other jobs without noise. Further ones wait for your decision, "
-                + "and so does each that computes with columns or shows single hospitals.";
+                + "and so does each that trains by gradient steps, computes with columns or shows single hospitals.";
     }
 
     private static string DescribeStage(StudyReview review, JobEntry job) => job switch
@@ -180,13 +238,16 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return $"Job {plan.ShortName} ({stage}) {job.Limits.Work.FirstOrDefault() ?? DescribeWork(plan)}.";
         foreach (var formula in job.Limits.Work.Skip(1))
             yield return $"  {formula}";
-        yield return $"  Patients: {(plan.Where.Length == 0 ? "all" : $"those with {plan.Where}")}.";
+        yield return $"  Patients: {(plan.Where.Length == 0 ? "all" : $"those with {RowFilter.Parse(plan).Text}")}.";
         yield return $"  Columns: {Join(job.Limits.Columns)}.";
         yield return $"  It sends at most {job.Limits.MostRounds:#,0} rounds of: {string.Join("; ", job.Limits.Sums)}.";
         yield return job.HasNoise
             ? $"  With noise ({EnumText.Of(plan.Privacy.Mode)}): {job.Cost}."
             : $"  Without noise. Its result hides counts below {plan.MinimumCount}, "
                 + "but rates and curves can imply them.";
+        if (plan.TrainsWithoutNoise)
+            yield return $"  It trains by gradient steps ({EnumText.Of(plan.Training.Algorithm)}). "
+                + PolicyRules.RowsWarning;
         if (job.Limits.HasArithmetic)
             yield return "  It computes with columns. Check that no formula is made to single out one patient.";
         if (job.Limits.ShowsHospitals)
@@ -248,8 +309,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         yield return "Without noise, nothing bounds what a job reveals. One crafted filter, two similar jobs, or a hub "
             + "that forges a sum can reveal a patient. No minimum count prevents this. So read each job above, and "
             + "approve only people whom you trust.";
-        yield return "A model can reveal the patients that it was trained on. "
-            + "Epsilon does not cover jobs without noise.";
+        yield return "A model can reveal the patients that it was trained on. After gradient steps without noise, it "
+            + "can contain all their rows. Epsilon does not cover jobs without noise.";
         yield return rule == WithoutNoise.SameHospitals
             ? "Your policy lets a sum without noise open only if it holds all hospitals of the study."
             : "Your policy lets a sum open while some hospitals are missing. The hub can then subtract two sums, "

@@ -164,11 +164,10 @@ public sealed class ReleaseListing(string? study, string? job)
         null => null,
     };
 
-    // Some spreadsheets split a row at semicolons, also within quotes. The text after one could be a formula.
     private static string WriteCell(object? value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
-        return CsvTables.Quote(PeerText.Safe(text).Replace(';', ','));
+        return CsvTables.Quote(PeerText.Safe(text));
     }
 
     private static string DescribeDeletion(ReleaseLine line)

@@ -80,7 +80,8 @@ public sealed record StudyReview(
     /// <summary>What the officer should know before deciding, in whole sentences.</summary>
     public IEnumerable<string> ListWarnings()
     {
-        var warnings = Obstacles.Select(fault => $"The study cannot be approved now. {fault}").ToList();
+        var warnings = WarnOfRows().ToList();
+        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
         warnings.AddRange(Candidate?.Warnings ?? []);
         if (Book.Restore is { } restore)
             warnings.AddRange(CheckRestore(restore));
@@ -102,6 +103,16 @@ public sealed record StudyReview(
             warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {e.Faults[0]}");
         }
         return warnings;
+    }
+
+    private IEnumerable<string> WarnOfRows()
+    {
+        var unrefused = Amendments.Where(job => job.Decision is not { IsApproved: false }).Select(Read);
+        var names = Planned.Concat(unrefused).Where(job => job.Plan.TrainsWithoutNoise)
+            .Select(job => job.Plan.ShortName).Distinct().ToList();
+        if (names.Count > 0)
+            yield return $"{PolicyRules.RowsWarning} It is trained by gradient steps without noise, so its readers "
+                + $"may recover every row. This applies to job {string.Join(", job ", names)}.";
     }
 
     private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)
@@ -150,8 +161,10 @@ public sealed record StudyReview(
             yield return "It asks for plain sums, and node.hospital.secure-sums-only is on.";
         if (FindMisfit(plan) is { } misfit)
             yield return $"{misfit}";
-        if (PolicyRules.CheckSize(policy?.Updates ?? PolicyFile.DefaultUpdates, job.Limits).Refusal is { } tooLarge)
+        if (PolicyRules.CheckSize(policy?.Updates ?? Node.Hospital.Limits, job.Limits).Refusal is { } tooLarge)
             yield return $"{tooLarge}";
+        if (policy is null && PolicyRules.CheckTraining(Node.Hospital.Limits, plan).Refusal is { } needsNoise)
+            yield return $"{needsNoise}";
         if (policy is null && (job.HasNoise || Node.Hospital.WithoutNoise == WithoutNoise.Refuse))
             yield return "This hospital has no policy file that allows it.";
         if (policy is null)

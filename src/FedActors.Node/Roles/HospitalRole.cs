@@ -137,7 +137,7 @@ internal sealed class HospitalRole : IRole
             Analyses = _analyses,
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
-            Updates = PolicyFile.DefaultUpdates,
+            Updates = _hospital.Limits,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
             Releases = OpenReleases(),
             KeepResult = KeepResult,

@@ -62,6 +62,8 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               scope = "{{hospital.Site}}"
               nominal-patients = {{hospital.NominalPatients}}
               without-noise = any-hospitals
+              training-without-noise = allow
+              patients-per-coefficient = 1
               modes = [patient-local, patient-distributed, hospital]
               declared-noise = on
               epsilon-lifetime = {{SimulatedPrivacy.EpsilonLifetime}}

@@ -54,7 +54,7 @@ public sealed class PolicyFileTests
                 Patients = 100,
                 Model = plan.Model with { Features = [.. Enumerable.Range(0, 40).Select(i => $"x{i}")] },
             };
-            Assert.That(PolicyRules.Check(Read(Least).Updates!, plan).Where(verdict => verdict.Refusal is not null),
+            Assert.That(PolicyRules.Check(limits, plan).Where(verdict => verdict.Refusal is not null),
                 Is.Empty, sample);
         }
     }

@@ -253,6 +253,32 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
     }
 
+    [TestCase("", Verdict.Pending)]
+    [TestCase("training.algorithm = newton", Verdict.Approved)]
+    public void An_allowance_covers_no_training_by_gradient_steps(string keys, Verdict verdict)
+    {
+        Approve(unplannedJobs: 1);
+
+        var offer = Submit("other", keys);
+
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
+    }
+
+    [TestCase("", FaultNumber.TrainingNeedsNoise)]
+    [TestCase("training.algorithm = newton", null)]
+    [TestCase("privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }", null)]
+    public void An_officers_approval_does_not_lift_the_policys_refusal_of_training_without_noise(
+        string keys, FaultNumber? refusal)
+    {
+        Approve();
+        var offer = Submit("other", keys);
+        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.other", "officer", IsApproved: true, ""));
+
+        var facts = (Site with { Updates = PolicyFile.DefaultUpdates }).GatherFacts();
+
+        Assert.That(new StudyJudge(_reader, _book.Read(), facts).Judge(offer).Number, Is.EqualTo(refusal));
+    }
+
     [Test]
     public void After_a_restore_a_job_needs_the_ledger_the_study_and_its_own_approval()
     {

@@ -53,6 +53,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
             File.WriteAllLines(federation.Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
             File.WriteAllText(federation.Office.PathOf(hospital, "policy.conf"),
                 "policy { scope = ward, nominal-patients = 100, without-noise = same-hospitals, "
+                + "training-without-noise = allow, "
                     + "epsilon-lifetime = 50 }");
         }
     }
