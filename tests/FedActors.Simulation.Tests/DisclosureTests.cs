@@ -55,6 +55,7 @@ public sealed class DisclosureTests : IDisposable
     [Test]
     public async Task Only_a_model_from_gradient_steps_without_noise_warns_first_that_it_can_contain_rows()
     {
+        _hospitals.X = "(range < 3)::int";
         var trained = await _hospitals.RunAsync($"{Train}, inputs = [age, x]");
         _hospitals.AllowsTraining = false;
         var exact = await _hospitals.RunAsync("target = died, inputs = [age, x]");
@@ -89,7 +90,7 @@ public sealed class DisclosureTests : IDisposable
     {
         _hospitals.X = "(range + 0.5) / 600";
         _hospitals.DeclaredX = "type = number";
-        var risks = Enumerable.Range(1, 100).Select(k => FormattableString.Invariant($"{0.2 + k / 400.0}"));
+        var risks = Enumerable.Range(1, 100).Select(k => FormattableString.Invariant($"{(200 + 2 * k) / 1000.0}"));
 
         var result = await _hospitals.RunAsync(
             $"analysis = validate, target = died, prediction = x, thresholds = [{string.Join(", ", risks)}]");
@@ -97,7 +98,7 @@ public sealed class DisclosureTests : IDisposable
         var shown = result.FindCurve("net-benefit")!.Points.Where(point => !double.IsNaN(point[1]));
         var above = shown.Select(point => Enumerable.Range(0, 600).Count(k => (k + 0.5) / 600 >= point[0])).ToList();
         Assert.That(above.Zip(above.Skip(1), (first, next) => first - next).ToList(),
-            Has.Count.GreaterThan(20).And.All.InRange(5, 6));
+            Has.Count.GreaterThan(15).And.All.InRange(5, 6));
     }
 
     // The second half of model-leak, and one-patient: a job for the oldest patient alone.

@@ -314,7 +314,7 @@ public static class FaultNumbers
         number is FaultNumber.BudgetExhausted or FaultNumber.ModeNotAllowed or FaultNumber.NoiseBelowPolicy
             or FaultNumber.SamplingAbovePolicy or FaultNumber.SurvivorsBelowPolicy or FaultNumber.RoundsAbovePolicy
             or FaultNumber.CohortBelowPolicy or FaultNumber.PatientsBelowPolicy or FaultNumber.SecureSumsRequired
-            or FaultNumber.JobBudgetAbovePolicy or FaultNumber.GrantExhausted
+            or FaultNumber.JobBudgetAbovePolicy or FaultNumber.GrantExhausted or FaultNumber.TrainingNeedsNoise
             or FaultNumber.LedgerUnavailable or FaultNumber.LedgerLocked or FaultNumber.LedgerDamaged
             or FaultNumber.LedgerRollback or FaultNumber.LedgerMissing or FaultNumber.LedgerOfAnotherScope
             or FaultNumber.PlanChanged or FaultNumber.AccountantDisagreement or FaultNumber.PolicyMissing

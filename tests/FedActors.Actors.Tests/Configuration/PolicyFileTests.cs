@@ -38,10 +38,11 @@ public sealed class PolicyFileTests
     }
 
     [Test]
-    public void Every_sample_keeps_the_limits_of_a_policy_that_sets_none()
+    public void Every_sample_keeps_the_limits_of_a_policy_that_only_allows_training_without_noise()
     {
         var samples = Directory.GetFiles(
             Path.Combine(SampleData.Repository, "samples"), "job.conf", SearchOption.AllDirectories);
+        var limits = Read($"{Least}, training-without-noise = allow").Updates!;
         Assert.That(samples, Has.Length.GreaterThan(4));
         foreach (var sample in samples)
         {
