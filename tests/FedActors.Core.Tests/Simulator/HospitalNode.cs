@@ -8,10 +8,11 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
+using FedActors.Core.Tests.Hospital;
 
 namespace FedActors.Core.Tests.Simulator;
 
-/// <summary>A hospital's node. Its journal, spool and ledger survive a kill.</summary>
+/// <summary>A hospital's node. Its journal, spool, ledger and release record survive a kill.</summary>
 internal sealed class HospitalNode : Node
 {
     private HospitalSite _site;
@@ -32,6 +33,7 @@ internal sealed class HospitalNode : Node
         _site = new HospitalSite(id, Data: new MadeUpData(id), security)
         {
             Analyses = Scenario.Analyse,
+            Releases = Releases,
             Studies = new SiteStudies(Officer, new StudyReader(scenario.ReadJob, Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time) { HidesTime = false },
@@ -52,6 +54,8 @@ internal sealed class HospitalNode : Node
     public Journal Journal { get; }
 
     public SimulatedLedger Ledger { get; }
+
+    public MemoryReleases Releases { get; } = new();
 
     public ModelCaches Models { get; private set; } = new();
 

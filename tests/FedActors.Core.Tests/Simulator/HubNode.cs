@@ -100,6 +100,7 @@ internal sealed class HubNode : Node, IHospitalView
                 actor.Post(new Signal.Undelivered(told.Hospital, told.Message), actor);
                 break;
             case Effect.TellHospital told:
+                World.Invariants.CheckReceiver(told, this);
                 World.Network.SendDown(actor, World.Hospitals[told.Hospital], told.Message);
                 break;
             case SchedulerMachine.StartCoordinator start:

@@ -7,9 +7,11 @@ using FedActors.Core.Hospital;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
 namespace FedActors.Core.Tests.Simulator;
@@ -24,6 +26,8 @@ namespace FedActors.Core.Tests.Simulator;
 /// <item>Invariant 7: nothing acknowledged is lost. A model is saved before anything is computed from it.</item>
 /// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
 /// approved.</item>
+/// <item>The release record has one entry for each update and each signature, before they leave.</item>
+/// <item>The leading hub sends nothing to a hospital that its journal has suspended.</item>
 /// </list>
 /// </summary>
 internal sealed class Invariants(FaultSimulator world)
@@ -35,6 +39,7 @@ internal sealed class Invariants(FaultSimulator world)
     private readonly Dictionary<HospitalId, PrivacyBudget> _spent = [];
     private readonly Dictionary<(string Job, HospitalId Hospital), Digest> _snapshots = [];
     private readonly Dictionary<(Digest Session, HospitalId Hospital), Digest> _masked = [];
+    private readonly HashSet<HospitalId> _suspended = [];
 
     /// <summary>How each job has ended. A job that was submitted again is missing until it ends again.</summary>
     public Dictionary<string, SchedulerEvent.JobEnded> Ends { get; } = [];
@@ -86,6 +91,8 @@ internal sealed class Invariants(FaultSimulator world)
         }
         _updates.TryAdd((id, hospital.Id), []);
         _updates[(id, hospital.Id)].Add(new Update(task.Round, [.. update]));
+        Require(CountRecorded(hospital, id) == _updates[(id, hospital.Id)].Count,
+            $"The release record of {hospital} does not list each update for {id} once.");
     }
 
     /// <summary>An event is about to reach the disk.</summary>
@@ -114,6 +121,12 @@ internal sealed class Invariants(FaultSimulator world)
             case SchedulerEvent.JobEnded ended:
                 CheckEnd(ended, journal);
                 break;
+            case SchedulerEvent.HospitalSuspended suspended:
+                _suspended.Add(suspended.Hospital);
+                break;
+            case SchedulerEvent.HospitalResumed resumed:
+                _suspended.Remove(resumed.Hospital);
+                break;
             case SchedulerEvent.StartChosen chosen:
                 CheckStart(chosen.Job, journal);
                 break;
@@ -140,6 +153,11 @@ internal sealed class Invariants(FaultSimulator world)
         });
         Require(isWritten, $"Invariant 7: {command} was acknowledged, but is not in the journal.");
     }
+
+    /// <summary>The hub is about to send a new message. A former leader cannot know of later suspensions.</summary>
+    public void CheckReceiver(Effect.TellHospital told, HubNode hub) =>
+        Require(!hub.MayWrite || !_suspended.Contains(told.Hospital),
+            $"{hub} sends {told.Message.GetType().Name} to {told.Hospital}, which is suspended.");
 
     /// <summary>A message is about to leave the hub.</summary>
     public void CheckHubMessage(IWireMessage message, Mailbox sender)
@@ -168,6 +186,8 @@ internal sealed class Invariants(FaultSimulator world)
         Require(!isRelease || !hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
         if (FindReleasingJob(message) is { } job)
             CheckApproval(hospital, job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
+        Require(IsRecorded(message, hospital),
+            $"{hospital} sends {message.GetType().Name}, but its release record lacks the entry.");
         var events = hospital.Journal.Events;
         var isWritten = message switch
         {
@@ -184,6 +204,21 @@ internal sealed class Invariants(FaultSimulator world)
         _masked.TryAdd((masked.Session, hospital.Id), masked.Vector);
         Require(_masked[(masked.Session, hospital.Id)] == masked.Vector, $"{hospital} masks twice in one session.");
     }
+
+    private bool IsRecorded(IWireMessage message, HospitalNode hospital) => message switch
+    {
+        RoundProtocol.UpdateChunk chunk => CountRecorded(hospital, chunk.Id) > 0,
+        Masked masked => CountRecorded(hospital, _sessions[masked.Session]) > 0,
+        SigningProtocol.ResultAnswered { Answer.Verdict: not ResultVerdict.Unsigned } signed =>
+            ListRecorded(hospital, signed.Id.Job).Any(entry => entry.Kind == ReleaseKind.Signature),
+        _ => true,
+    };
+
+    private static int CountRecorded(HospitalNode hospital, RoundId id) =>
+        ListRecorded(hospital, id.Job).Count(entry => entry.Round == id.Round && entry.Attempt == id.Attempt);
+
+    private static IEnumerable<ReleaseEntry> ListRecorded(HospitalNode hospital, string job) =>
+        hospital.Releases.Entries.Where(entry => $"{entry.Study}.{entry.Job}" == job);
 
     private string? FindReleasingJob(IWireMessage message) => message switch
     {
