@@ -1,6 +1,7 @@
 using System.CommandLine;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Officer;
@@ -52,10 +53,27 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var command = new CommandWithExample("renew",
             "At a hospital: gives an approved study today's patients, for example after an opt-out. Jobs that have "
-                + "begun with other patients end.",
+                + "begun with other patients end, and so does the allowance of unplanned jobs.",
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
         command.SetAction(
             parsed => Report(parsed, Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept))));
+        return command;
+    }
+
+    public Command CreateClose()
+    {
+        var today = Required("--today", "DATE", "Today's date by your own calendar, such as 2028-01-02.");
+        var command = new CommandWithExample("close",
+            "At a hospital: confirms the date, and deletes the snapshot of an ended study. The node does this by "
+                + "itself when the hub confirms the date.",
+            "fedactors study close heparin --config node.conf --today 2028-01-02") { _study, _config, _officer, today };
+        command.SetAction(parsed =>
+        {
+            var study = parsed.GetValue(_study)!;
+            Open(parsed).Close(study, DataOfficer.ReadDate(parsed.GetValue(today)!));
+            terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
+                $"Study {study} has ended, and has no snapshot here.");
+        });
         return command;
     }
 
@@ -94,15 +112,16 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             Verdict = EnumText.Of(review.Verdict),
             review.Study.Signed.Author,
             review.Plan.Dataset,
+            Snapshot = review.SnapshotState,
             review.Plan.Ends,
             WaitingJobs = ListWaiting(review),
         }).ToList();
         var rows = documents.Select(one => (string[])
-            [one.Study, one.Verdict, one.Author, ApprovalPage.Clean(one.Dataset), $"{one.Ends:yyyy-MM-dd}",
-                string.Join(", ", one.WaitingJobs)]);
+            [one.Study, one.Verdict, one.Author, ApprovalPage.Clean(one.Dataset), one.Snapshot,
+                $"{one.Ends:yyyy-MM-dd}", string.Join(", ", one.WaitingJobs)]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
-            : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "ENDS", "JOBS THAT WAIT FOR YOU"], rows));
+            : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "SNAPSHOT", "ENDS", "JOBS THAT WAIT FOR YOU"], rows));
     }
 
     /// <summary><c>study show --config</c>.</summary>
@@ -165,6 +184,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var warnings = Warn(review);
         var waiting = ListWaiting(review);
         terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
+        if (review.Study.Decisions is [.., StudyEvent.StudyApproved { UnplannedJobs: > 0 } before, _]
+            && before.Snapshot != approval.Snapshot)
+            terminal.Notes(["The patients have changed, so the allowance of unplanned jobs has ended."]);
         var text = review.Candidate is { } taken
             ? $"Study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. Its snapshot has {approval.Patients:#,0} "
                 + $"patients. Opted out: {taken.OptedOut:#,0}."
@@ -196,7 +218,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     private DataOfficer Open(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
 
-    private DataOfficer Open(string config, string officer) => new(NodeFile.Read(config), officer, terminal.Clock);
+    private DataOfficer Open(string config, string officer) =>
+        new(NodeFile.Read(config), officer, terminal.Clock) { Log = text => terminal.Notes([text]) };
 
     private static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(

@@ -29,6 +29,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         {
             CreatePropose(), CreateList(officer), CreateShow(officer),
             officer.CreateApprove(), officer.CreateRefuse(), officer.CreateWithdraw(), officer.CreateRenew(),
+            officer.CreateClose(),
         };
     }
 

@@ -23,7 +23,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         _settings = settings;
         _running = new RunningPrograms(settings);
         _meetings = settings.All.Where(program => program.Command.IsEmpty).ToImmutableDictionary(
-            program => program.Name, program => new MeetingFolder(program.Meets, clock, settings.Log));
+            program => program.Name, program => new MeetingFolder(program.Meets, clock, settings));
         _sweep = new WorkFolderSweep(settings, Jobs, [.. _meetings.Values], clock);
     }
 
@@ -73,6 +73,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         {
             Gpus = Gpus,
             Archive = home,
+            ConfirmTime = _settings.ConfirmTime,
             SharesFolder = meeting is not null,
         };
         var turns = meeting ?? (IProgramTurns)_running;

@@ -14,9 +14,8 @@ public sealed class PatientMarks(IReadOnlyDictionary<ulong, ushort> marks)
 {
     private readonly IReadOnlyDictionary<ulong, ushort> _marks = marks;
 
-    /// <summary>The patients that are in only one of the two snapshots.</summary>
-    public int CountJoinedOrLeft(PatientMarks other) =>
-        _marks.Count + other._marks.Count - 2 * _marks.Keys.Count(other._marks.ContainsKey);
+    /// <summary>The patients that are in this snapshot, but not in the other.</summary>
+    public int CountMissingIn(PatientMarks other) => _marks.Keys.Count(patient => !other._marks.ContainsKey(patient));
 
     /// <summary>The patients that are in both snapshots, with different values.</summary>
     public int CountChanged(PatientMarks other) =>

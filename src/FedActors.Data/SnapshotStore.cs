@@ -113,16 +113,17 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     /// <summary>Deletes the rows of approvals that were interrupted.</summary>
     /// <param name="known">The snapshots that a study has.</param>
-    public void DeleteLeftovers(IEnumerable<Digest> known)
+    /// <param name="confirmed">A time that has certainly come.</param>
+    /// <returns>The deleted files.</returns>
+    public IReadOnlyList<string> DeleteLeftovers(IEnumerable<Digest> known, DateTimeOffset confirmed)
     {
         if (!Directory.Exists(folder.Path))
-            return;
+            return [];
         var unknown = Directory.GetFiles(folder.Path, "*.rows").Except(known.Select(hash => Name(hash, "rows")));
-        foreach (var file in unknown.Concat(Directory.GetFiles(folder.Path, "*.part")))
-        {
-            if (DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > LeftoverAge)
-                File.Delete(file);
-        }
+        var old = unknown.Concat(Directory.GetFiles(folder.Path, "*.part"))
+            .Where(file => confirmed.UtcDateTime - File.GetLastWriteTimeUtc(file) > LeftoverAge).ToList();
+        old.ForEach(File.Delete);
+        return old;
     }
 
     private static void WriteFile(string path, Action<BinaryWriter> write)

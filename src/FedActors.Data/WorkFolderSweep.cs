@@ -1,6 +1,7 @@
 //  The work folders of jobs that are not open
 //      A day after the last task:   delete the patients. They are still there only if the node stopped or crashed.
 //      30 days after the last task: delete the whole folder, with the program's log and the job's lasting folder.
+//  Clock:    the 30 days count by the confirmed time. The patients are only a copy of the snapshot, so they need not.
 //  Restart:  the first sweep comes after an hour. So the hub has an hour to offer its round again.
 
 using System.Collections.Immutable;
@@ -62,13 +63,13 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         using var turn = _jobs.TryKeepClosed(Path.GetFileName(folder));
         if (turn is null)
             return;
-        var age = now - WorkFolder.FindLastUse(folder);
-        if (age < ProgramTrainer.Unused)
+        var lastUse = WorkFolder.FindLastUse(folder);
+        if (now - lastUse < ProgramTrainer.Unused)
             return;
         await WorkFolder.EndProcessesAsync(folder);
         await WorkFolder.DeleteGroupsAsync(folder);
         await WorkFolder.DeletePatientsAsync(folder, isAttached: false);
-        if (age >= JobFolders.KeptFor && !await Leftovers.DeleteAsync(folder))
-            _settings.Log($"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
+        if (_settings.ConfirmTime(now).UtcDateTime - lastUse >= JobFolders.KeptFor)
+            await JobFolders.DeleteOldAsync(folder, _settings.Log);
     }
 }

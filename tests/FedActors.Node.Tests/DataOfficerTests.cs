@@ -51,6 +51,71 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(review.ListWarnings().Single(), Does.StartWith("1 of the 3 ids"));
     }
 
+    [TestCase("0000111", "111")]
+    [TestCase("111", "0000111")]
+    [TestCase("111", "111.0")]
+    [TestCase("AB-007", "ab 7")]
+    [TestCase("ab7", "\"AB.007\"")]
+    [TestCase("12-034", "12034")]
+    [TestCase("12-034", "012/34")]
+    [TestCase("Ü 111", "ü\u00a0111")]
+    public void An_opt_out_in_another_spelling_stops_the_snapshot_until_the_list_is_corrected(string id, string listed)
+    {
+        File.AppendAllText(In("ward.csv"), $"{id},1,true\n");
+        File.WriteAllText(In("opted-out.txt"), $"p3\n\n{listed}\n");
+
+        var fault = Assert.Throws<FaultException>(() => Officer.Approve("trial", acceptsDifference: true))!.Faults[0];
+
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.OptOutsUnusable));
+        Assert.That(fault.Where, Does.EndWith("line 3"));
+        Assert.That(fault.What + fault.Fix, Does.Not.Contain(id).And.Not.Contain(listed));
+        File.AppendAllText(In("opted-out.txt"), id);
+        Assert.That(Officer.Approve("trial").Study.Approval!.Patients, Is.EqualTo(99));
+    }
+
+    [Test]
+    public void An_opt_out_that_matches_only_one_of_two_spellings_stops_the_snapshot()
+    {
+        File.AppendAllText(In("ward.csv"), "P3,1,true\n");
+        File.WriteAllText(In("opted-out.txt"), "p3\n");
+
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.OptOutsUnusable));
+    }
+
+    [Test]
+    public void Opt_outs_with_other_digits_or_letters_stop_nothing()
+    {
+        File.WriteAllText(In("opted-out.txt"), "p100\np101\nq7\n7\n---\n");
+
+        Assert.That(Officer.Approve("trial").Study.Approval!.Patients, Is.EqualTo(100));
+    }
+
+    [TestCase(25, 1, 0, "(1 left)")]
+    [TestCase(1, 25, 0, "(1 joined)")]
+    [TestCase(25, 25, 1, "(1 changed)")]
+    [TestCase(10, 10, 25, "(10 joined, 10 left)")]
+    public void A_large_difference_does_not_hide_a_small_one(int joined, int left, int changed, string small)
+    {
+        Officer.Approve("trial");
+        WritePatients(100 + joined, changed);
+        File.WriteAllLines(In("opted-out.txt"), Enumerable.Range(50, left).Select(i => $"p{i}"));
+
+        var fault = Assert.Throws<FaultException>(() => Officer.Renew("trial"))!.Faults[0];
+
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.SnapshotsDiffer));
+        Assert.That(fault.What, Does.Contain(small));
+    }
+
+    [TestCase(100, 3)]
+    [TestCase(125, 0)]
+    public void The_allowance_of_unplanned_jobs_ends_when_the_snapshot_changes(int patients, int allowed)
+    {
+        Officer.Approve("trial", unplannedJobs: 3);
+        WritePatients(patients);
+
+        Assert.That(Officer.Renew("trial").Study.Approval!.UnplannedJobs, Is.EqualTo(allowed));
+    }
+
     [Test]
     public void A_study_warns_of_later_opt_outs_until_it_is_renewed()
     {
@@ -137,17 +202,70 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [Test]
-    public void A_snapshot_is_deleted_after_the_last_day_and_the_study_cannot_be_approved_again()
+    public void A_study_ends_at_once_but_its_snapshot_stays_until_the_hub_confirms_the_date()
     {
         Officer.Approve("trial");
-        Officer.DeleteUnusedSnapshots();
-        Assert.That(Snapshots, Has.Length.EqualTo(1));
+        HearHub(Now);
 
         _clock.Advance(TimeSpan.FromDays(365));
         Officer.DeleteUnusedSnapshots();
 
-        Assert.That(Snapshots, Is.Empty);
         Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.StudyEnded));
+        Assert.That(Officer.Review("trial").ListWarnings().Single(), Does.Contain("study close trial"));
+        Assert.That(Snapshots, Has.Length.EqualTo(1));
+        HearHub(Now);
+        Officer.DeleteUnusedSnapshots();
+        Assert.That(Snapshots, Is.Empty);
+    }
+
+    [TestCase(false, 0)]
+    [TestCase(true, 1)]
+    public void After_30_days_of_running_time_in_several_starts_only_a_wrong_clock_keeps_the_snapshot(
+        bool isWrong, int kept)
+    {
+        Officer.Approve("trial");
+        _clock.Advance(TimeSpan.FromDays(365));
+        if (isWrong)
+            HearHub(Now.AddDays(-365));
+
+        RunNode(days: 29);
+        _clock.Advance(TimeSpan.FromDays(100));
+        RunNode(days: 0);
+        Assert.That(Snapshots, Has.Length.EqualTo(1));
+        RunNode(days: 1);
+
+        Assert.That(Snapshots, Has.Length.EqualTo(kept));
+    }
+
+    [TestCase(365, "2028-01-01", false, null)]
+    [TestCase(365, "2028-01-01", true, FaultNumber.ClockOff)]
+    [TestCase(365, "2027-01-01", false, FaultNumber.ClockOff)]
+    [TestCase(365, "2027-12-31", false, FaultNumber.DecisionImpossible)]
+    [TestCase(364, "2028-01-01", false, FaultNumber.DecisionImpossible)]
+    [TestCase(365, "1/1/28", false, FaultNumber.Usage)]
+    public void The_officer_deletes_an_ended_snapshot_only_with_a_date_that_nobody_doubts(
+        int days, string today, bool hubDiffers, FaultNumber? refusal)
+    {
+        Officer.Approve("trial");
+        _clock.Advance(TimeSpan.FromDays(days));
+        if (hubDiffers)
+            HearHub(Now.AddDays(-40));
+
+        Assert.That(FindRefusal(() => Officer.Close("trial", DataOfficer.ReadDate(today))), Is.EqualTo(refusal));
+        Assert.That(Snapshots, Has.Length.EqualTo(refusal is null ? 0 : 1));
+    }
+
+    [Test]
+    public void The_page_and_the_list_say_that_a_snapshot_is_missing()
+    {
+        Receive("long", plan => plan with { Ends = DateOnly.MaxValue });
+        Officer.Approve("long");
+
+        File.Delete(Snapshots.Single());
+
+        Assert.That($"{ApprovalPage.Write(Officer.Review("long"))}",
+            Does.Contain("FA-2074").And.Not.Contain("a copy of 100"));
+        Assert.That(Fedactors.RunHere("study", "list", "--config", In("node.conf")).Output, Does.Contain("MISSING"));
     }
 
     [Test]
@@ -256,8 +374,25 @@ public sealed class DataOfficerTests : IDisposable
 
     private void Add(StudyEvent @event) => new StudyBookFile(Node.Data).Write(_ => @event);
 
-    private void WritePatients(int count) => File.WriteAllLines(In("ward.csv"),
-        Enumerable.Range(0, count).Select(i => $"p{i},{i % 10},{(i % 3 == 0 ? "true" : "false")}")
+    private void HearHub(DateTimeOffset time)
+    {
+        var watch = new ClockWatch(Node.Data, _clock);
+        watch.Compare(time);
+        watch.Save();
+    }
+
+    private void RunNode(int days)
+    {
+        var watch = new ClockWatch(Node.Data, _clock);
+        watch.Save();
+        _clock.Advance(TimeSpan.FromDays(days));
+        watch.Save();
+        Officer.DeleteUnusedSnapshots();
+    }
+
+    // The first patients are the changed ones.
+    private void WritePatients(int count, int changed = 0) => File.WriteAllLines(In("ward.csv"),
+        Enumerable.Range(0, count).Select(i => $"p{i},{(i < changed ? 10 : i % 10)},{(i % 3 == 0 ? "true" : "false")}")
             .Prepend("patient,x,y"));
 
     private string In(string name) => Path.Combine(_folder, name);

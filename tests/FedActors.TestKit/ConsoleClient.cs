@@ -48,6 +48,13 @@ public sealed partial class ConsoleClient : IDisposable
             Content = new FormUrlEncodedContent([new("token", token), new("reason", reason), new("seen", seen)]),
         });
 
+    /// <summary>Sends a form with this session's token and one other field.</summary>
+    public async Task<Answer> SubmitFieldAsync(string path, string name, string value) =>
+        await SendAsync(new HttpRequestMessage(HttpMethod.Post, path)
+        {
+            Content = new FormUrlEncodedContent([new("token", await ReadTokenAsync()), new(name, value)]),
+        });
+
     public async Task<string> ReadTokenAsync() => Token().Match((await GetAsync("")).Html).Groups[1].Value;
 
     public void Dispose() => _http.Dispose();

@@ -39,6 +39,7 @@ public sealed class HospitalPatients
             {
                 ReadAgain = () => NodeFile.Read(plan.File).Hospital?.Trainers ?? [],
                 ProgramsAtOnce = plan.Hospital.ProgramsAtOnce,
+                ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
             };
         var datasets = plan.Hospital.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });

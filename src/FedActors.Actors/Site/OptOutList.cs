@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Approvals;
@@ -7,9 +8,12 @@ using FedActors.Core.Identity;
 namespace FedActors.Actors.Site;
 
 /// <summary>The patients who have opted out: <c>node.hospital.opted-out</c>.</summary>
-/// <param name="Ids">As in the column patient.</param>
-public sealed record OptOutList(IReadOnlySet<string> Ids)
+/// <param name="Lines">The lines of the file.</param>
+public sealed record OptOutList(ImmutableArray<string> Lines)
 {
+    /// <summary>As in the column patient.</summary>
+    public IReadOnlySet<string> Ids { get; } = Lines.Select(line => line.Trim()).Where(id => id.Length > 0).ToHashSet();
+
     /// <summary>Names the list; default if it is empty.</summary>
     public Digest Hash =>
         Ids.Count == 0
@@ -23,7 +27,7 @@ public sealed record OptOutList(IReadOnlySet<string> Ids)
         try
         {
             var lines = file is null ? [] : File.ReadLines(file);
-            return new OptOutList(lines.Select(line => line.Trim()).Where(id => id.Length > 0).ToHashSet());
+            return new OptOutList([.. lines]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

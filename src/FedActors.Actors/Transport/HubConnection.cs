@@ -31,6 +31,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
         /// <summary>Returns a fault if the members file has expired. The hospital then takes no message.</summary>
         public Func<Fault?> CheckExpiry { get; init; } = () => null;
+
+        /// <summary>Receives the hub's time whenever the hub answers, also if the clocks differ.</summary>
+        public Action<DateTimeOffset> HearTime { get; init; } = _ => { };
     }
 
     /// <summary>The name of that file in a hospital's data folder.</summary>
@@ -71,6 +74,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private sealed record AskAgain(SessionProtocol.IQuestion Question) : INoSerializationVerificationNeeded;
 
+    /// <param name="Timestamp">Of the monotonic clock, when the hub said this time.</param>
+    private sealed record HubTime(DateTimeOffset At, long Timestamp);
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Settings _settings;
     private readonly Props _inboxProps;
@@ -82,6 +88,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private SessionProtocol.Posted? _posted;
     private SessionProtocol.MailWanted? _wanted;
     private Digest? _hubNonce;
+    private HubTime? _hubTime;
     private long _epoch;
     private SitePublicKey? _hubKey;
     private TimeSpan _wait = LongestWait;
@@ -218,6 +225,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 _log.Info("{Hospital} is attached to its hub", _settings.Hospital);
                 AskForMail();
                 break;
+            // Somebody has set this clock. The hub's next challenge shows whether it is right now.
+            case (SessionProtocol.MailWanted, SessionProtocol.Mail) when CompareClocks() is not null:
+                Connect();
+                return;
             case (SessionProtocol.MailWanted, SessionProtocol.Mail) when _settings.CheckExpiry() is { } expired:
                 Log(expired);
                 Forget();
@@ -289,19 +300,30 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private Fault? RefusalOf(SessionProtocol.Challenge challenge)
     {
-        var now = _settings.Clock.GetUtcNow();
         if (challenge.Hospital != _settings.Hospital || challenge.Nonce != _hello!.Nonce
             || !_settings.Roster().Coordinator.Verifies(challenge.Statement(), challenge.Signature))
             return new Fault(FaultNumber.HubNotGenuine, "The answer does not have the hub's signature.", "",
                 "Check that hub and hospital have joined the same federation.");
-        if (_settings.CheckExpiry() is { } expired)
-            return expired;
+        _hubTime = challenge.At is { } at ? new HubTime(at, _settings.Clock.GetTimestamp()) : null;
+        // A clock that is far ahead also makes the members file look expired.
+        if ((CompareClocks() ?? _settings.CheckExpiry()) is { } fault)
+            return fault;
         if (challenge.Epoch < _epoch)
             return new Fault(FaultNumber.HubNotReady,
                 $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, now {_epoch}.",
                 "", "Wait. This node will notice that another one leads.");
+        return null;
+    }
+
+    private Fault? CompareClocks()
+    {
+        if (_hubTime is null)
+            return null;
+        var now = _settings.Clock.GetUtcNow();
+        var hub = _hubTime.At + _settings.Clock.GetElapsedTime(_hubTime.Timestamp);
+        _settings.HearTime(hub);
         // Two sites may differ by this much on whether a certificate is valid.
-        return challenge.At is { } hub && (hub - now).Duration() > Certificates.Slack
+        return (hub - now).Duration() > Certificates.Slack
             ? new Fault(
                 FaultNumber.ClockOff, $"This machine's clock says {now:u}, and the hub's clock says {hub:u}.", "",
                 "Set the wrong clock. The hospital then takes part again.")

@@ -96,7 +96,8 @@ public static class SessionProtocol
         public Signature Signature { get; init; }
 
         /// <summary>
-        /// The hub's time. Sites compare their clocks with it. It decides nothing, so it is not signed.
+        /// The hub's time. Sites compare their clocks with it. It is not signed, because a false time can only
+        /// stop the session or delay a deletion.
         /// </summary>
         public DateTimeOffset? At { get; init; }
 

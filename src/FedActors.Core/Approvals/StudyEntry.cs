@@ -52,6 +52,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
     }
 
     /// <summary>The snapshots that no job may use any more.</summary>
-    public ImmutableHashSet<Digest> ListUnusedSnapshots(DateTimeOffset now) =>
-        FindVerdict(now) == Verdict.Approved ? Snapshots.Remove(Approval!.Snapshot) : Snapshots;
+    /// <param name="confirmed">See <see cref="Hospital.ClockRecord.FindConfirmedTime"/>.</param>
+    public ImmutableHashSet<Digest> ListUnusedSnapshots(DateTimeOffset confirmed) =>
+        FindVerdict(confirmed) == Verdict.Approved ? Snapshots.Remove(Approval!.Snapshot) : Snapshots;
 }

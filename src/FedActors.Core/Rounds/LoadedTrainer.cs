@@ -54,4 +54,8 @@ public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string
     /// <summary>How many processes of programs may live at the same time. The caller must not let more jobs compute
     /// with a program at once.</summary>
     public int ProgramsAtOnce { get; init; } = 1;
+
+    /// <summary>Turns a reading of the clock into a time that has certainly come. Lasting folders are deleted by that
+    /// time. See <see cref="Hospital.ClockRecord"/>.</summary>
+    public Func<DateTimeOffset, DateTimeOffset> ConfirmTime { get; init; } = now => now;
 }

@@ -2,7 +2,7 @@
 //      jobs/NAME-PLANHASH is the one place where a program keeps files from round to round, and across restarts.
 //      jobs/NAME-PLANHASH.used has the time of the job's last task. The program cannot change this file.
 //  Privacy:  the name has the whole hash of the plan. So a job without noise never gets the files of a job with noise.
-//  Deletion: 30 days after the job's last task, like the job's snapshot. Until then, the job can continue.
+//  Deletion: 30 days after the job's last task, by the confirmed time. Until then, the job can continue.
 
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -25,15 +25,19 @@ internal sealed class JobFolders : IAsyncDisposable
 
     private readonly string _trainer;
     private readonly TimeProvider _clock;
+    private readonly Func<DateTimeOffset, DateTimeOffset> _confirm;
     private readonly Action<string> _log;
     private readonly ITimer _timer;
     private Task _sweep = Task.CompletedTask;
 
     /// <param name="trainer">The trainer's folder.</param>
-    public JobFolders(string trainer, TimeProvider clock, Action<string> log)
+    /// <param name="confirm">See <see cref="Core.Rounds.HospitalPrograms.ConfirmTime"/>.</param>
+    public JobFolders(
+        string trainer, TimeProvider clock, Func<DateTimeOffset, DateTimeOffset> confirm, Action<string> log)
     {
         _trainer = trainer;
         _clock = clock;
+        _confirm = confirm;
         _log = log;
         _timer = clock.CreateTimer(_ => BeginSweep(), null, SweepInterval, SweepInterval);
     }
@@ -86,6 +90,17 @@ internal sealed class JobFolders : IAsyncDisposable
             throw new IOException($"{Name(job)} cannot be deleted.");
     }
 
+    /// <summary>Deletes a folder whose time is over, and logs this.</summary>
+    /// <returns>False if a part of the folder is still there.</returns>
+    public static async Task<bool> DeleteOldAsync(string folder, Action<string> log)
+    {
+        var isDeleted = await Leftovers.DeleteAsync(folder);
+        log(isDeleted
+            ? $"The folder of an old job is deleted: {folder}."
+            : $"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
+        return isDeleted;
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _timer.DisposeAsync();
@@ -103,16 +118,14 @@ internal sealed class JobFolders : IAsyncDisposable
         var jobs = new DirectoryInfo(Path.Combine(_trainer, Jobs));
         if (!jobs.Exists)
             return;
-        var oldest = (_clock.GetUtcNow() - KeptFor).UtcDateTime;
+        var oldest = (_confirm(_clock.GetUtcNow()) - KeptFor).UtcDateTime;
         try
         {
             foreach (var mark in jobs.GetFiles($"*{Used}").Where(mark => mark.LastWriteTimeUtc <= oldest))
             {
                 var folder = mark.FullName[..^Used.Length];
-                if (await Leftovers.DeleteAsync(folder))
+                if (await DeleteOldAsync(folder, _log))
                     mark.Delete();
-                else
-                    _log($"The folder of an old job cannot be deleted: {folder}. Delete it yourself.");
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

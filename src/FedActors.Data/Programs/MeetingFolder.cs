@@ -2,14 +2,17 @@
 //      Such a program watches one folder and does one task at a time. So its jobs take turns. Before the turn goes to
 //      another job, the node deletes the patients, tasks and results of the last one.
 
+using FedActors.Core.Rounds;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>Gives the folder where node and program meet to one job at a time.</summary>
-internal sealed class MeetingFolder(string folder, TimeProvider clock, Action<string> log)
+internal sealed class MeetingFolder(string folder, TimeProvider clock, HospitalPrograms settings)
     : IProgramTurns, IAsyncDisposable
 {
     private readonly SemaphoreSlim _turns = new(1);
-    private readonly JobFolders _jobs = new(folder, clock, log);                // sweeps also while no job is open
+    // Sweeps also while no job is open.
+    private readonly JobFolders _jobs = new(folder, clock, settings.ConfirmTime, settings.Log);
     private ProgramTrainer? _owner;
 
     public async Task RunAsync(ProgramTrainer trainer, Func<Task> work, CancellationToken stop)

@@ -62,11 +62,14 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         _patients = patients;
         _log = log;
         _folder = Path.GetFullPath(IsAttached ? program.Meets : folder);
-        _jobs = new JobFolders(_folder, clock, log);
+        _jobs = new JobFolders(_folder, clock, now => ConfirmTime(now), log);
         _idle = clock.CreateTimer(
             _ => End("There is no further task."), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _unused = clock.CreateTimer(_ => _ = RestAsync(), null, TimeLeft(), Timeout.InfiniteTimeSpan);
     }
+
+    /// <inheritdoc cref="HospitalPrograms.ConfirmTime"/>
+    internal Func<DateTimeOffset, DateTimeOffset> ConfirmTime { get; init; } = now => now;
 
     /// <summary>What this machine does not enforce for the program, one sentence each. Empty if the program is fully
     /// isolated.</summary>

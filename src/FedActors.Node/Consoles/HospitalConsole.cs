@@ -13,6 +13,7 @@ using FedActors.Roles;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging;
 
 namespace FedActors.Consoles;
 
@@ -21,7 +22,7 @@ namespace FedActors.Consoles;
 /// </summary>
 internal sealed class HospitalConsole(
     NodePlan started, MemberIdentity identity, HospitalRole hospital, NodeHealth health, TrainerKind trainers,
-    TimeProvider clock) : IConsole
+    TimeProvider clock, ILogger<HospitalConsole> log) : IConsole
 {
     private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
 
@@ -57,6 +58,7 @@ internal sealed class HospitalConsole(
         study.MapGet("/jobs/{job}/report", ShowReport);
         study.MapPost("/approve", Approve);
         study.MapPost("/renew", Renew);
+        study.MapPost("/close", Close);
         // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
         study.MapPost("/refuse", (Visit visit, string study) =>
         {
@@ -72,13 +74,16 @@ internal sealed class HospitalConsole(
     }
 
     // The node file as it was at the start. It cannot have a fault.
-    private DataOfficer UseFirstFile(Visit visit) => new(started, visit.Person, clock);
+    private DataOfficer UseFirstFile(Visit visit) => new(started, visit.Person, clock) { Log = LogDeletion };
 
     // Datasets and opt-outs can change while the node runs.
     private DataOfficer UseCurrentFile(Visit visit) => new(ReadNode(), visit.Person, clock);
 
     // An approval counts only for what its page has shown.
-    private DataOfficer UsePage(Visit visit) => new(ReadNode(), visit.Person, clock) { Seen = visit.Read("seen") };
+    private DataOfficer UsePage(Visit visit) =>
+        new(ReadNode(), visit.Person, clock) { Seen = visit.Read("seen"), Log = LogDeletion };
+
+    private void LogDeletion(string text) => log.LogInformation("{Deletion}", text);
 
     private NodePlan ReadNode()
     {
@@ -95,6 +100,12 @@ internal sealed class HospitalConsole(
     private IResult Renew(Visit visit, string study)
     {
         UsePage(visit).Renew(study, AcceptsDifference(visit));
+        return visit.GoTo($"studies/{study}");
+    }
+
+    private IResult Close(Visit visit, string study)
+    {
+        UseFirstFile(visit).Close(study, DataOfficer.ReadDate(visit.Read("today")));
         return visit.GoTo($"studies/{study}");
     }
 

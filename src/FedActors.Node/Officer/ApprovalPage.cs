@@ -158,7 +158,9 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     private static IEnumerable<string> DescribeData(StudyReview review)
     {
         var dataset = $"Dataset {review.Plan.Dataset}";
-        if (review.Verdict == Core.Studies.Verdict.Approved && review.Study.Approval is { } approval)
+        if (review.LacksSnapshot)
+            yield return $"{dataset}: the copy of its patients is MISSING.";
+        else if (review.Verdict == Core.Studies.Verdict.Approved && review.Study.Approval is { } approval)
             yield return $"{dataset}: a copy of {approval.Patients:#,0} patients. "
                 + "Later changes do not reach the study.";
         else if (review.Candidate is { } candidate)

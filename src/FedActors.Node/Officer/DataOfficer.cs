@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Approvals;
@@ -41,6 +42,9 @@ public sealed class DataOfficer
     /// <summary>The <see cref="StudyReview.Stamp"/> of the page that the officer has read; null if there was no page.
     /// An approval is refused if the stamp has changed since.</summary>
     public string? Seen { get; init; }
+
+    /// <summary>Receives one sentence for each deletion.</summary>
+    public Action<string> Log { get; init; } = _ => { };
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 
@@ -90,20 +94,21 @@ public sealed class DataOfficer
     {
         var study = Find(_book.ReadOrThrow(), name);
         if (study.FindVerdict(Now) != Verdict.Approved)
-            return TakeSnapshot(study, unplannedJobs ?? 0, acceptsDifference);
+            return TakeSnapshot(study, unplannedJobs, acceptsDifference);
         RequireSeen(Glance(name));
         if (unplannedJobs is { } allowed && allowed != study.Approval!.UnplannedJobs)
             Decide(study, () => study.Approval with { At = Now, Officer = _officer, UnplannedJobs = allowed });
         return Review(name);
     }
 
-    /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end.</summary>
+    /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end, and so does
+    /// the allowance of unplanned jobs.</summary>
     /// <inheritdoc cref="Approve" path="/param|/returns|/exception"/>
     public StudyReview Renew(string name, bool acceptsDifference = false)
     {
         var study = RequireApproved(name);
         RequireSeen(Glance(name));
-        return TakeSnapshot(study, study.Approval!.UnplannedJobs, acceptsDifference);
+        return TakeSnapshot(study, unplannedJobs: null, acceptsDifference);
     }
 
     /// <summary>
@@ -149,23 +154,60 @@ public sealed class DataOfficer
         return population;
     }
 
-    /// <summary>Deletes the snapshots that were replaced, and those of studies that are over. The record of releases
-    /// gets an entry first. After a crash, the next call completes the work.</summary>
-    public void DeleteUnusedSnapshots()
+    /// <summary>Reads the date for <see cref="Close"/>.</summary>
+    /// <exception cref="FaultException">The text is no date.</exception>
+    public static DateOnly ReadDate(string text) =>
+        DateOnly.TryParseExact(text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
+            ? date
+            : throw new FaultException(new Fault(
+                FaultNumber.Usage, "Today's date cannot be read.", "", "Write year, month and day, as in 2027-12-31."));
+
+    /// <summary>Deletes the snapshot of an ended study, because the officer confirms the date.</summary>
+    /// <param name="today">By the officer's own calendar.</param>
+    /// <exception cref="FaultException">FA-7099: the node's clock is in doubt. FA-8114: the study has not ended.
+    /// </exception>
+    public void Close(string name, DateOnly today)
     {
-        foreach (var study in _book.ReadOrThrow().Studies)
-        {
-            foreach (var snapshot in study.ListUnusedSnapshots(Now))
-                _book.Write(book => Delete(Find(book, study.Plan.Name), snapshot));
-        }
-        _snapshots.DeleteLeftovers(_book.ReadOrThrow().Studies.SelectMany(study => study.Snapshots));
+        var study = Find(_book.ReadOrThrow(), name);
+        const string Fix = "Set the wrong clock. To delete the snapshot whatever the date is, withdraw from the study.";
+        if (ClockWatch.Read(_node.Data).IsWrong)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.ClockOff,
+                "Nothing was deleted. This machine's clock differed from the hub's at their last contact.", name, Fix));
+        // The officer's time zone can be a day ahead of UTC, or a day behind.
+        if (Math.Abs(today.DayNumber - DateOnly.FromDateTime(Now.UtcDateTime).DayNumber) > 1)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.ClockOff,
+                $"Nothing was deleted. You gave the date {today:yyyy-MM-dd}, but this machine's clock says {Now:u}.",
+                name, Fix));
+        if (today <= study.Plan.Ends || !study.Plan.HasEnded(Now))
+            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+                $"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC.", name,
+                "Wait, or withdraw from the study."));
+        DeleteUnused(study, Now);
     }
 
-    private StudyEvent.SnapshotDeleted? Delete(StudyEntry study, Digest snapshot)
+    /// <summary>Deletes the snapshots that were replaced, and those of studies that are certainly over. The record of
+    /// releases gets an entry first. After a crash, the next call completes the work.</summary>
+    public void DeleteUnusedSnapshots()
     {
-        if (!study.ListUnusedSnapshots(Now).Contains(snapshot))
+        var confirmed = ClockWatch.Read(_node.Data).FindConfirmedTime(Now);
+        foreach (var study in _book.ReadOrThrow().Studies)
+            DeleteUnused(study, confirmed);
+        var known = _book.ReadOrThrow().Studies.SelectMany(study => study.Snapshots);
+        foreach (var file in _snapshots.DeleteLeftovers(known, confirmed))
+            Log($"The file {file} is deleted, because it belongs to no study.");
+    }
+
+    private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed)
+    {
+        foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
+            _book.Write(book => Delete(Find(book, study.Plan.Name), snapshot, confirmed));
+    }
+
+    private StudyEvent.SnapshotDeleted? Delete(StudyEntry study, Digest snapshot, DateTimeOffset confirmed)
+    {
+        if (!study.ListUnusedSnapshots(confirmed).Contains(snapshot))
             return null;
-        var reason = study.FindVerdict(Now) switch
+        var reason = study.FindVerdict(confirmed) switch
         {
             Verdict.Approved => "The study has a newer snapshot.",
             Verdict.Ended => "The study has ended.",
@@ -174,10 +216,11 @@ public sealed class DataOfficer
         };
         new ReleaseFile(_node.Data, _clock).RecordDeletion(study.Plan.Name, snapshot, reason, _officer);
         _snapshots.Delete(snapshot);
+        Log($"A snapshot of study {study.Plan.Name} is deleted. {reason}");
         return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot);
     }
 
-    private StudyReview TakeSnapshot(StudyEntry study, int unplannedJobs, bool acceptsDifference)
+    private StudyReview TakeSnapshot(StudyEntry study, int? unplannedJobs, bool acceptsDifference)
     {
         var name = study.Plan.Name;
         if (study.Plan.HasEnded(Now))
@@ -193,11 +236,13 @@ public sealed class DataOfficer
                 "Check the data, or wait until more patients differ. If you accept the risk, "
                     + "repeat the command with --accept-difference."));
         using var draft = Write(candidate.Snapshot);
+        // The same job on other patients reveals the difference. So an allowance holds for one snapshot.
+        var keptAllowance = study.Approval?.Snapshot == draft.Hash ? study.Approval.UnplannedJobs : 0;
         Decide(study, () =>
         {
             draft.Publish();
             return new StudyEvent.StudyApproved(
-                Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs)
+                Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs ?? keptAllowance)
             {
                 Warnings = string.Join(' ', candidate.Warnings),
                 OptOuts = candidate.OptOuts.Hash,

@@ -13,8 +13,8 @@ namespace FedActors.Officer;
 
 /// <summary>The snapshot that a study would get now, and what the officer must know before keeping it.</summary>
 /// <param name="OptedOut">The patients of the dataset that were left out, because they have opted out.</param>
-/// <param name="Objections">One warning for each earlier snapshot that differs by only a few patients, and one
-/// if most patients are gone. The officer must accept these.</param>
+/// <param name="Objections">One warning for each earlier snapshot since which only a few patients have joined, left
+/// or changed, and one if most patients are gone. The officer must accept these.</param>
 /// <param name="OtherHospitals">One warning for each earlier study of the dataset with other hospitals.</param>
 public sealed record SnapshotCandidate(
     Snapshot Snapshot, OptOutList OptOuts, int OptedOut, ImmutableArray<string> Objections,
@@ -36,6 +36,7 @@ public sealed record SnapshotCandidate(
         var all = DatasetRows.Read(dataset.Source, dictionary);
         var optOuts = OptOutList.Read(node);
         var rows = all.LeaveOut(optOuts.Ids);
+        RequireSameSpelling(optOuts, rows, node);
         var key = HospitalPatients.ReadKey(node);
         var snapshot = Snapshot.Take(plan, rows, key);
         // Checks the names of all files now, so that no job's refusal depends on the patients that it selects.
@@ -57,6 +58,25 @@ public sealed record SnapshotCandidate(
             yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of "
                 + "opt-outs match no patient of this dataset. Check that each line is exactly one id, "
                 + "as in the column patient.";
+    }
+
+    // An opt-out that matches one patient exactly can still miss other rows of the same patient.
+    private static void RequireSameSpelling(OptOutList optOuts, DatasetRows kept, NodePlan node)
+    {
+        if (optOuts.Ids.Count == 0)
+            return;
+        var ids = kept.Table.Find(PatientSource.PatientColumn)!;
+        var spellings = Enumerable.Range(0, kept.Table.Rows).Select(ids.Text).OfType<string>();
+        var patients = new IdSpellings(spellings.Distinct());
+        var lines = optOuts.Lines.Index().Where(line => patients.Resembles(line.Item)).ToList();
+        if (lines.Count == 0)
+            return;
+        throw new FaultException(new Fault(FaultNumber.OptOutsUnusable,
+            "An opt-out differs from a patient's id only in leading zeros, case, spaces or punctuation. The snapshot "
+                + $"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}.",
+            $"{node.Hospital!.OptedOut}, line {lines[0].Index + 1}",
+            "Write these ids exactly as in the column patient, in each spelling that occurs there. If they belong to "
+                + "other patients, give those clearly different ids in the query."));
     }
 
     private static IEnumerable<string> NoticeLoss(Snapshot snapshot, StudyEntry study)
@@ -110,13 +130,21 @@ public sealed record SnapshotCandidate(
                         + "file is missing, as after a restore. If only a few differ, two results can reveal them.";
                 continue;
             }
-            var moved = snapshot.Marks!.CountJoinedOrLeft(marks);
-            // A changed dictionary changes every patient's mark. It must not hide that only a few have left.
-            var differing = moved > 0 ? moved : snapshot.Marks.CountChanged(marks);
-            if (differing is > 0 and < Few)
-                yield return $"Today's patients differ from {earlier} by only {differing}. Two results without noise "
-                    + "can reveal the values of these patients.";
+            if (string.Join(", ", ListSmallDifferences(snapshot.Marks!, marks)) is { Length: > 0 } few)
+                yield return $"Today's patients differ from {earlier} in a small group ({few}). Two results without "
+                    + "noise can reveal the values of these patients.";
         }
+    }
+
+    // A filter can remove all who joined. So a large group must not hide a small one.
+    private static IEnumerable<string> ListSmallDifferences(PatientMarks today, PatientMarks earlier)
+    {
+        if (today.CountMissingIn(earlier) is > 0 and < Few and var joined)
+            yield return $"{joined} joined";
+        if (earlier.CountMissingIn(today) is > 0 and < Few and var left)
+            yield return $"{left} left";
+        if (today.CountChanged(earlier) is > 0 and < Few and var changed)
+            yield return $"{changed} changed";
     }
 
     private static string? CompareHospitals(StudyPlan study, StudyPlan other)

@@ -1,35 +1,65 @@
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
+using FedActors.Roles;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Officer;
 
-/// <summary>Deletes the snapshots of studies that have ended: at the node's start, and then every hour.</summary>
-internal sealed class SnapshotSweep(NodePlan plan, TimeProvider clock, ILogger<SnapshotSweep> log) : BackgroundService
+/// <summary>
+/// Saves the node's running time, and deletes the snapshots of studies whose end is confirmed. It does so at the
+/// node's start and stop, every hour, and when the hub confirms a new date.
+/// </summary>
+internal sealed class SnapshotSweep(
+    NodePlan plan, HospitalRole hospital, TimeProvider clock, ILogger<SnapshotSweep> log)
+    : IHostedService, IAsyncDisposable
 {
-    private readonly PeriodicTimer _hours = new(TimeSpan.FromHours(1), clock);
+    private static readonly TimeSpan Interval = TimeSpan.FromHours(1);
 
-    public override void Dispose()
+    private readonly DataOfficer _node =
+        new(plan, officer: "", clock) { Log = text => log.LogInformation("{Deletion}", text) };
+
+    private readonly Lock _sweeping = new();
+    private readonly HashSet<string> _warnedOf = [];
+    private ITimer? _timer;
+
+    public Task StartAsync(CancellationToken cancellationToken)
     {
-        _hours.Dispose();
-        base.Dispose();
+        _timer = clock.CreateTimer(_ => Sweep(), null, Interval, Interval);
+        hospital.ClockWatch.Changed += SweepSoon;
+        SweepSoon();
+        return Task.CompletedTask;
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
     {
-        var node = new DataOfficer(plan, officer: "", clock);
-        do
+        if (_timer is null)
+            return;
+        hospital.ClockWatch.Changed -= SweepSoon;
+        await _timer.DisposeAsync();
+        Sweep();
+    }
+
+    private void SweepSoon() => _timer!.Change(TimeSpan.Zero, Interval);
+
+    private void Sweep()
+    {
+        using var turn = _sweeping.EnterScope();
+        try
         {
-            try
+            hospital.ClockWatch.Save();
+            _node.DeleteUnusedSnapshots();
+            foreach (var review in _node.ListStudies())
             {
-                node.DeleteUnusedSnapshots();
-            }
-            catch (Exception e) when (e is FaultException or IOException or UnauthorizedAccessException)
-            {
-                log.LogError("The snapshots of ended studies cannot be deleted now: {Reason}", e.Message);
+                if (review.ExplainKeptSnapshot() is { } reason && _warnedOf.Add(review.Plan.Name))
+                    log.LogWarning("{Reason}", reason);
             }
         }
-        while (await _hours.WaitForNextTickAsync(stoppingToken));
+        catch (Exception e) when (e is FaultException or IOException or UnauthorizedAccessException)
+        {
+            log.LogError("The snapshots of ended studies cannot be deleted now: {Reason}", e.Message);
+        }
     }
 }

@@ -4,6 +4,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
@@ -30,6 +31,20 @@ public sealed record StudyReview(
 
     public Verdict Verdict => Study.FindVerdict(Now);
 
+    /// <summary>Whether the study is approved, but the file of its snapshot is gone.</summary>
+    public bool LacksSnapshot => Verdict == Verdict.Approved && !HoldsSnapshot;
+
+    /// <summary>Whether the study has ended by this machine's clock, but its snapshot is still here.</summary>
+    public bool KeepsSnapshot => Verdict == Verdict.Ended && HoldsSnapshot;
+
+    /// <summary>What a list of studies says about the snapshot.</summary>
+    public string SnapshotState => (LacksSnapshot, HoldsSnapshot) switch
+    {
+        (true, _) => "MISSING",
+        (_, true) => "kept",
+        _ => "none",
+    };
+
     public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Study.Signed);
 
     /// <summary>The jobs that have arrived, and that the study has not planned.</summary>
@@ -37,6 +52,22 @@ public sealed record StudyReview(
 
     /// <summary>The jobs that wait for the officer.</summary>
     public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
+
+    private bool HoldsSnapshot => Study.Approval is { } approval
+        && new SnapshotStore(HospitalPatients.LocateSnapshots(Node)).Holds(approval.Snapshot);
+
+    /// <summary>Why an ended study still has its snapshot; null if it has none, or has not ended.</summary>
+    public string? ExplainKeptSnapshot()
+    {
+        if (!KeepsSnapshot)
+            return null;
+        var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
+        if (ClockWatch.Read(Node.Data).IsWrong)
+            return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
+        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.Probation.Days} days "
+            + $"of running time. To confirm the date yourself, run 'fedactors study close {Plan.Name} --today DATE "
+            + $"--config {Node.File}'.";
+    }
 
     public bool IsWaiting(JobEntry job)
     {
@@ -83,6 +114,8 @@ public sealed record StudyReview(
         var warnings = WarnOfRows().ToList();
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
         warnings.AddRange(Candidate?.Warnings ?? []);
+        if (ExplainKeptSnapshot() is { } kept)
+            warnings.Add(kept);
         if (Book.Restore is { } restore)
             warnings.AddRange(CheckRestore(restore));
         if (Verdict == Verdict.Approved)
@@ -132,6 +165,9 @@ public sealed record StudyReview(
 
     private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)
     {
+        if (LacksSnapshot)
+            yield return $"{FaultNumber.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
+                + $"Restore the folder snapshots, or run 'fedactors study renew {Plan.Name} --config {Node.File}'.";
         if (OptOutList.FindChange(Node, approval) is { } change)
             yield return $"{change}";
         if (Study.Jobs.Exists(job => job.Begun is { } begun && begun.Snapshot != approval.Snapshot))

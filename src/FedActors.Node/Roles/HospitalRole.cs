@@ -59,11 +59,14 @@ internal sealed class HospitalRole : IRole
         folder.Claim();
         Database = StateDatabase.Open(plan.Storage, plan.Data);
         Book = new StudyBookFile(plan.Data);
+        ClockWatch = new ClockWatch(plan.Data, clock);
     }
 
     public StateDatabase Database { get; }
 
     public StudyBookFile Book { get; }
+
+    public ClockWatch ClockWatch { get; }
 
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
     public SitePrivacy? Privacy => _policy?.Read();
@@ -160,6 +163,7 @@ internal sealed class HospitalRole : IRole
             Id, _identity.SiteKey, () => _identity.Roster, _hub, SecureRandomSource.Instance, _clock)
         {
             Mark = HeardMark,
+            HearTime = ClockWatch.Compare,
             FetchMembers = stop => FetchMembersAsync(addresses, stop),
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };

@@ -183,6 +183,21 @@ public sealed class HubConnectionTests : VirtualTimeTest
     }
 
     [Test]
+    public async Task A_hospital_whose_clock_jumps_during_a_session_takes_no_more_mail_and_says_why()
+    {
+        var own = new ShiftedClock(Clock);
+        Connect(settings => settings with { Clock = own });
+        var hub = LedBy("first", epoch: 1);
+        await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow() });
+        await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
+
+        own.Ahead = TimeSpan.FromDays(40);
+        await _hub.Answer<MailWanted, Mail>(_ => new Mail([]));
+
+        await IsRefused(hello => hub.Answer(hello) with { At = Clock.GetUtcNow() }, "FA-7099");
+    }
+
+    [Test]
     public async Task A_hospital_asks_for_shorter_waits_after_a_proxy_cuts_them_and_for_longer_ones_after_an_answer()
     {
         Connect();

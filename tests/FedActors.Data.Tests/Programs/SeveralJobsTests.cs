@@ -188,11 +188,27 @@ public sealed class SeveralJobsTests
         Assert.That(Directory.Exists(FindFolder(Small)), Is.EqualTo(hasFolder));
     }
 
-    private HospitalDatasets Start(int atOnce = 1)
+    [Test]
+    public async Task A_jobs_folder_stays_while_the_date_is_not_confirmed(CancellationToken stop)
+    {
+        var confirmed = _clock.GetUtcNow();
+        await using (var node = Start())
+            await TrainAsync(await OpenAsync(node, Small, stop), Small, 1, stop);
+        _clock.Advance(TimeSpan.FromDays(40));
+
+        await using (Start(confirmed: confirmed))
+            _clock.Advance(TimeSpan.FromHours(1));
+
+        Assert.That(FindCopies(), Is.Empty);
+        Assert.That(Path.Combine(FindFolder(Small), JobFolders.Name(Small)), Does.Exist);
+    }
+
+    private HospitalDatasets Start(int atOnce = 1, DateTimeOffset? confirmed = null)
     {
         var programs = new HospitalPrograms([_program], Path.Combine(_disk.Folder, "trainers"), _ => { })
         {
             ProgramsAtOnce = atOnce,
+            ConfirmTime = now => confirmed ?? now,
         };
         var trainers = new HospitalTrainers(programs, _clock) { Gpus = (1, _disk.Folder) };
         return new HospitalDatasets(trainers, Snapshots, _ => { });
