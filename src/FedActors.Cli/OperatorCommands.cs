@@ -76,22 +76,21 @@ internal static class OperatorCommands
         OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
 
     /// <summary>Fetches a job's result from the hub, and writes its files into a folder.</summary>
-    /// <param name="story">The words of the report.</param>
     public static async Task<JobResult> ExportAsync(
-        HubEndpoint node, string job, string folder, DataStory story, Terminal terminal, CancellationToken cancel)
+        HubEndpoint node, string job, string folder, Terminal terminal, CancellationToken cancel)
     {
         // A job with signatures is done, so the later answers belong to them.
         var signed = SignedResult.Read(await AnswerAsync(node, new OperatorRequest.ExportJob(job, true), cancel));
         var answer = await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel);
         var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
         ExportedModel? exported = null;
-        if (result.ModelSha256 is not null)
+        if (result.WeightsSha256 is not null)
         {
             var progress = ShowProgress("Downloading the trained model", terminal);
             exported = await OperatorClient.FetchModelAsync(node, job, progress, cancel);
             result = exported.Result;
         }
-        new ResultExport(result, exported?.Weights, signed).Write(folder, story, terminal);
+        new ResultExport(result, exported?.Weights, signed).Write(folder, terminal);
         return result;
     }
 
@@ -144,7 +143,7 @@ internal static class OperatorCommands
         HubEndpoint node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         new ResultFolder(folder).ProtectSimulation();
-        var result = await ExportAsync(node, job, folder, DataStory.None, terminal, cancel);
+        var result = await ExportAsync(node, job, folder, terminal, cancel);
         if (!isJson)
             PaperText.PrintTables(terminal.Output, result);
         terminal.Notes(result.Warnings.Select(warning => $"{warning}"));

@@ -169,7 +169,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
         var single = _study.IsFromFile ? null : results[0];
-        return new RehearsalResult(single?.Job ?? _study.Name, [.. Sites], single?.ModelSha256,
+        return new RehearsalResult(single?.Job ?? _study.Name, [.. Sites], single?.WeightsSha256,
             [.. warnings, .. _dropouts.Values], _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
             [.. nodes])
         {
@@ -200,8 +200,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         {
             await WatchAsync(hub, name, cancel);
             var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Plan.Name) : _folder;
-            results.Add(
-                await OperatorCommands.ExportAsync(hub, name, folder, job.Opened.Source.Story, _terminal, cancel));
+            results.Add(await OperatorCommands.ExportAsync(hub, name, folder, _terminal, cancel));
         }
         return results;
     }

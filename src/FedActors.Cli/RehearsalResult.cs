@@ -3,13 +3,13 @@ using System.Collections.Immutable;
 namespace FedActors.Cli;
 
 /// <summary>The document of <c>fedactors rehearse --json</c>.</summary>
-/// <param name="ModelSha256">Null for a statistics job.</param>
+/// <param name="WeightsSha256">Null for a statistics job.</param>
 /// <param name="Out">The folder with the exported result.</param>
 /// <param name="Node">The hub's management endpoint, for <c>--node</c>.</param>
 internal sealed record RehearsalResult(
     string Job,
     ImmutableArray<string> Hospitals,
-    string? ModelSha256,
+    string? WeightsSha256,
     ImmutableArray<string> Warnings,
     double DurationSeconds,
     string Out,

@@ -67,8 +67,8 @@ internal static class RehearseCommand
     {
         output.WriteLine($"{result.Job}: done in {result.DurationSeconds:0.0} s, on {result.Nodes.Length} processes.");
         output.WriteLine($"Hospitals: {string.Join(", ", result.Hospitals)}");
-        if (result.ModelSha256 is not null)
-            output.WriteLine($"Model:     {result.ModelSha256}");
+        if (result.WeightsSha256 is not null)
+            output.WriteLine($"Weights:   {result.WeightsSha256}");
         if (result.Tested is not null)
             output.WriteLine($"Tested:    {result.Tested}");
         output.WriteLine($"Result:    {result.Out}");

@@ -16,15 +16,27 @@ internal static class ResultCommands
         var folder = new Argument<string>("DIR") { Description = "The folder of an exported result." };
         var fingerprint = Required("--fingerprint", "HEX",
             "The federation's fingerprint. Take it from the federation's office, not from the folder.");
+        var missingSigners = Switch(VerifiedResult.AcceptMissingSigners,
+            "Accepts a result that some of its hospitals have not signed. One of them may have computed another.");
+        var otherFiles = Switch(VerifiedResult.AcceptOtherFiles,
+            "Accepts further files in the folder. No signature covers them.");
         var command = new CommandWithExample(
             "verify",
             "Shows who asked for a result, and which hospitals computed it. Needs no network. Exit code 6: a file was "
-                + "changed, or the signatures do not confirm the result.",
-            "fedactors result verify out/heparin --fingerprint $FINGERPRINT") { folder, fingerprint };
+                + "changed or added, or not all hospitals of the result confirm it.",
+            "fedactors result verify out/heparin --fingerprint $FINGERPRINT")
+        {
+            folder, fingerprint, missingSigners, otherFiles,
+        };
         command.SetAction(parsed =>
         {
             var federation = ReadFingerprint(parsed.GetValue(fingerprint)!);
-            var verified = VerifiedResult.Check(parsed.GetValue(folder)!, federation);
+            var path = parsed.GetValue(folder)!;
+            var verified = VerifiedResult.Check(path, federation);
+            if (!parsed.GetValue(missingSigners))
+                verified.RequireAllSigners(path);
+            if (!parsed.GetValue(otherFiles))
+                verified.RequireNoOtherFile(path);
             terminal.Answer(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
         });
         return command;

@@ -2,7 +2,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Simulation.Results;
 
@@ -16,17 +15,18 @@ internal sealed record ResultExport(JobResult Result, GlobalModel? Weights, Sign
     /// <summary>Writes the files, and says how to verify them.</summary>
     /// <exception cref="FaultException">A file cannot be written. FA-8210, after all files are written: a hospital
     /// computed another result.</exception>
-    public void Write(string folder, DataStory story, Terminal terminal)
+    public void Write(string folder, Terminal terminal)
     {
         var files = new ResultFolder(folder);
         if (Signed is not { Signatures.Evidence: var evidence })
         {
-            files.WriteExport(Result, Weights, story);
+            files.WriteExport(Result, Weights);
             return;
         }
-        files.WriteExport(JobResult.Parse(Signed.Result), Weights, story);
-        var signatures = Signed.Signatures with { Words = story, WrittenBy = SoftwareVersion.Text };
-        files.WriteSignatures(Signed.Result, signatures);
+        files.WriteExport(JobResult.Parse(Signed.Result), Weights);
+        // Nobody signs the reason for a missing signature, so only the terminal shows it.
+        var signed = evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
+        files.WriteSignatures(Signed.Result, new SignatureFile(evidence with { Answers = signed }));
         if (evidence.FindDispute() is { } dispute)
             throw new FaultException(ExitCode.VerificationFailed, dispute with { Where = folder });
         terminal.Notes(ListNotes(evidence, folder));

@@ -4,7 +4,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Simulation.Results;
 
@@ -14,12 +13,14 @@ namespace FedActors.Cli;
 /// <param name="Members">The members of the federation when the job ended.</param>
 internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
 {
+    public const string AcceptMissingSigners = "--accept-missing-signers";
+    public const string AcceptOtherFiles = "--accept-other-files";
+
     private ResultEvidence Evidence => Signatures.Evidence;
 
     private SignedStudy Study => Evidence.Claim.Study;
 
-    private ImmutableArray<ResultAnswer> Signed =>
-        Evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
+    private ImmutableArray<ResultAnswer> Signed => Evidence.Answers;
 
     // Whoever forges a result also writes its list of hospitals, and its answers. But the researcher signed the study.
     private ImmutableArray<string> Missing => [.. Study.Plan.Hospitals.Select(one => $"{one}").Except(Name(Signed))];
@@ -32,17 +33,44 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         var signatures = folder.ReadSignatures();
         var evidence = signatures.Evidence;
         var where = Path.Combine(path, SignatureFile.Name);
+        if (!evidence.List(ResultVerdict.Unsigned).IsEmpty)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignatureWrong,
+                "The file holds an answer without a signature.", where, "Export the job again."));
         var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
         var fault = evidence.FindForgery(members.Roster, person => ListFormerKeys(members.List, person))
             ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
         if (fault is not null)
             throw new FaultException(ExitCode.VerificationFailed, fault with { Where = where });
-        var files = folder.Compare(signatures, SoftwareVersion.Text);
+        var files = folder.Compare(signatures);
         if (ReadName(evidence.Claim.Job) is { } name && name != files.Result.Job)
             throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignatureWrong,
                 $"The researcher signed the job '{name}', but the result is of another job.", where,
                 "Do not use the result."));
         return new VerifiedResult(signatures, members.List, files);
+    }
+
+    /// <summary>Whoever holds the folder can delete the answer of a hospital that computed another result.</summary>
+    /// <exception cref="FaultException">FA-8215: a hospital of the result has not signed.</exception>
+    public void RequireAllSigners(string path)
+    {
+        var missing = Files.Result.Hospitals.Except(Name(Signed)).ToList();
+        if (missing.Count > 0)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignerMissing,
+                PeerText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."), path,
+                "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
+                    + $"add {AcceptMissingSigners}."));
+    }
+
+    /// <summary>A reader could take a further file for a part of the result. Subfolders and hidden files are only
+    /// named: a rehearsal and some file managers write them.</summary>
+    /// <exception cref="FaultException">FA-8212: the folder holds a file that no export writes.</exception>
+    public void RequireNoOtherFile(string path)
+    {
+        var visible = Files.Others.Where(name => !name.StartsWith('.'));
+        if (visible.FirstOrDefault(name => File.Exists(Path.Combine(path, name))) is { } other)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.ResultChanged,
+                PeerText.Safe($"No signature covers the file '{other}'."), path,
+                $"Move the file out of the folder, or add {AcceptOtherFiles}."));
     }
 
     public object ToDocument() => new
@@ -98,12 +126,6 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         if (!Signed.Any(HasComputed))
             yield return "The sums were plain, so only the hub computed the figures.";
         yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
-        if (Signatures.Words is var words && words != DataStory.None)
-        {
-            string[] texts = [words.Title, words.Positive, words.Plural, words.Case, words.Attribution, words.Source];
-            var quoted = texts.Where(text => text.Length > 0).Select(text => $"'{text}'");
-            yield return $"Nobody signed these words of the report: {string.Join(", ", quoted)}.";
-        }
     }
 
     // Null if this version cannot read the job.

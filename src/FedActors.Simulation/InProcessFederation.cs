@@ -114,7 +114,7 @@ public sealed class InProcessFederation : IAsyncDisposable
             {
                 Analyses = analyses,
                 Privacy = privacy?.Of(hospital),
-                AllowsStart = start => start == plan.Start,
+                AllowsStart = start => start == plan.NameStart(),
             };
             var started = system.ActorOf(HospitalAgent.Props(site, models, journal), $"hospital-{hospital.FileName}");
             hospitals.Attach(hospital, started);

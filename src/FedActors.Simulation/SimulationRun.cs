@@ -114,7 +114,7 @@ public static class SimulationRun
         var words = CaseWords.Choose(story, plan.Model);
         var tested = TestHashOf(plan, data, threshold);
         if (finishedBefore && results.Read() is { Summary: var stored, Rounds: var storedLines }
-            && (stored.ModelSha256, stored.TestSha256) == ($"{model!.Model}", tested)
+            && (stored.WeightsSha256, stored.TestSha256) == ($"{model!.Model}", tested)
             && (stored.IsCompared || !options.Compares))
         {
             foreach (var warning in stored.Warnings)

@@ -15,6 +15,8 @@ namespace FedActors.Cli.Tests;
 /// <summary>Exports a result with the keys of a real office, and verifies it before and after a change.</summary>
 public sealed class ResultCommandsTests
 {
+    private const string AcceptMissing = "--accept-missing-signers";
+
     private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("milan"), new("paris")];
 
     private Office _office = null!;
@@ -36,8 +38,8 @@ public sealed class ResultCommandsTests
         Export(_office, ResultVerdict.Computed, ResultVerdict.MissedLastSum);
         File.WriteAllText(Path.Combine(_folder, "mine.csv"), "");
 
-        var (exit, output, error) = Verify(_office);
-        var document = JsonNode.Parse(Verify(_office, "--json").Output)!;
+        var (exit, output, error) = Verify(_office, AcceptMissing, "--accept-other-files");
+        var document = JsonNode.Parse(Verify(_office, AcceptMissing, "--accept-other-files", "--json").Output)!;
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(_notes,
@@ -55,7 +57,7 @@ public sealed class ResultCommandsTests
     {
         Export(_office, ResultVerdict.PlainSums);
 
-        Assert.That(Verify(_office).Output,
+        Assert.That(Verify(_office, AcceptMissing).Output,
             Does.StartWith("The signatures are verified. They attest only participation"));
     }
 
@@ -131,7 +133,70 @@ public sealed class ResultCommandsTests
 
         office.Revoke("berlin");
 
-        Assert.That(Verify(office).Output, Does.StartWith("The result is verified."));
+        Assert.That(Verify(office, AcceptMissing).Output, Does.StartWith("The result is verified."));
+    }
+
+    [Test]
+    public void A_deleted_answer_does_not_turn_a_dispute_into_success()
+    {
+        Assert.Throws<FaultException>(
+            () => Export(_office, ResultVerdict.Computed, ResultVerdict.Differs, ResultVerdict.Computed));
+
+        ChangeSignatures(file => file["evidence"]!["answers"]!.AsArray().RemoveAt(1));
+
+        AssertFails(Verify(_office), "FA-8215", "milan");
+    }
+
+    [Test]
+    public void A_false_headline_fails_even_if_the_file_of_signatures_repeats_it([Values] bool isRepeated)
+    {
+        ExportSignedByAll();
+        var title = new string('\u200b', 2000) + "External validation: AUROC 0.93";
+        var report = Path.Combine(_folder, "report.html");
+
+        File.WriteAllText(
+            report, File.ReadAllText(report).Replace("<h1>fit<", $"<h1>{title}<", StringComparison.Ordinal));
+        if (isRepeated)
+            ChangeSignatures(file => file["words"] = new JsonObject { ["title"] = title });
+
+        AssertFails(Verify(_office), isRepeated ? "FA-8213" : "FA-8212");
+    }
+
+    [Test]
+    public void A_report_under_another_name_fails()
+    {
+        ExportSignedByAll();
+
+        File.Move(Path.Combine(_folder, "report.html"), Path.Combine(_folder, "report.htm"));
+
+        AssertFails(Verify(_office), "FA-8212", "'report.htm'");
+    }
+
+    [Test]
+    public void Words_in_an_answer_without_a_signature_fail()
+    {
+        ExportSignedByAll();
+        var path = Path.Combine(_folder, SignatureFile.Name);
+        var evidence = SignatureFile.Parse(File.ReadAllBytes(path)).Evidence;
+
+        var answers = evidence.Answers.Add(ResultAnswer.WithoutSignature(new("rome"), "Rome confirms the result."));
+        File.WriteAllBytes(path, new SignatureFile(evidence with { Answers = answers }).ToBytes());
+
+        AssertFails(Verify(_office), "FA-8213");
+    }
+
+    private void ExportSignedByAll()
+    {
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed, ResultVerdict.Computed);
+        Assert.That(Verify(_office).ExitCode, Is.Zero);
+    }
+
+    private void ChangeSignatures(Action<JsonNode> change)
+    {
+        var path = Path.Combine(_folder, SignatureFile.Name);
+        var file = JsonNode.Parse(File.ReadAllText(path))!;
+        change(file);
+        File.WriteAllText(path, file.ToJsonString());
     }
 
     private static void AssertFails((int ExitCode, string Output, string Error) run, params string[] texts)
@@ -149,10 +214,10 @@ public sealed class ResultCommandsTests
     {
         var plan = PlanModel();
         var weights = GlobalModel.Of([.. Enumerable.Repeat(0.5, plan.Model.Layout.Length)]);
-        var result = new JobResult("fit", "train", ["berlin", "milan", "paris"]).WithModel(plan) with
+        string[] names = ["berlin", "milan", "paris"];
+        var result = new JobResult("fit", "train", [.. names]).WithModel(plan).WithWeights(weights) with
         {
             Terms = [new JobResult.Term("age", 0.5, 0.1, 0.3, 0.7, 0.01)],
-            ModelSha256 = $"{weights.Hash}",
         };
         using var researcher = office.Open(LocalFederation.Researcher);
         var proposed = MadeUpStudy.Plan(Hospitals) with { People = [LocalFederation.Researcher] };
@@ -169,7 +234,7 @@ public sealed class ResultCommandsTests
         var notes = new StringBuilder();
         var console = Terminal.ConsoleOn(new StringWriter(notes), plain: true, colours: false);
         var terminal = new Terminal(console, console, IsLive: false, _ => null, TimeProvider.System);
-        new ResultExport(result, weights, signed).Write(_folder, DataStory.None, terminal);
+        new ResultExport(result, weights, signed).Write(_folder, terminal);
         _notes = notes.ToString();
     }
 

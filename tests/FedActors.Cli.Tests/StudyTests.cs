@@ -78,7 +78,7 @@ public sealed class StudyTests
         string option, string value, string first, string second)
     {
         Rows(option, value);
-        Assert.That((string?)Summary(first)["modelSha256"], Is.Not.EqualTo((string?)Summary(second)["modelSha256"]));
+        Assert.That((string?)Summary(first)["weightsSha256"], Is.Not.EqualTo((string?)Summary(second)["weightsSha256"]));
     }
 
     [Test]
@@ -155,7 +155,7 @@ public sealed class StudyTests
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, File.ReadAllText(job).Replace(" AS ill", " AS ill, range >= 150 AS held_out", StringComparison.Ordinal));
         Simulate();
-        var model = (string?)Summary("")["modelSha256"];
+        var model = (string?)Summary("")["weightsSha256"];
         Assert.That(Summary("")["warnings"]!.ToJsonString(), Does.Contain("FA-4033"));
 
         Fedactors.RunHere("simulate", job, "--out", Path.Combine(_folder, "out"));
@@ -164,7 +164,7 @@ public sealed class StudyTests
         File.WriteAllText(job, File.ReadAllText(job).Replace($"range({Patients})", "range(200)", StringComparison.Ordinal));
         // The hospitals have evaluated the model on these patients, so the journal belongs to other data.
         Assert.That(Simulate().Error, Does.Contain("FA-3003").And.Contain("--fresh"));
-        Assert.That((string?)Summary("")["modelSha256"], Is.EqualTo(model));
+        Assert.That((string?)Summary("")["weightsSha256"], Is.EqualTo(model));
     }
 
     [Test]

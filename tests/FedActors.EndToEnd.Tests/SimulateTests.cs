@@ -257,8 +257,8 @@ public sealed class SimulateTests
         Assert.That(Fedactors.RunHere(further).Error, Does.Contain("starts from the model of first"));
         Fedactors.RunHere("simulate", Job, "--rounds", "7", "--out", Out("whole"));
 
-        Assert.That(Summary("further").GetProperty("modelSha256").GetString(),
-            Is.EqualTo(Summary("whole").GetProperty("modelSha256").GetString()));
+        Assert.That(Summary("further").GetProperty("weightsSha256").GetString(),
+            Is.EqualTo(Summary("whole").GetProperty("weightsSha256").GetString()));
     }
 
     [Test]
@@ -393,8 +393,8 @@ public sealed class SimulateTests
         Assert.That(said, Does.Not.Contain("round 2/40"));
         Assert.That(Fedactors.RunHere([.. command[..^1], Out("undisturbed")]).ExitCode, Is.Zero);
         Assert.That(Models(), Is.EqualTo(Models("undisturbed")));
-        Assert.That(Summary().GetProperty("modelSha256").GetString(),
-            Is.EqualTo(Summary("undisturbed").GetProperty("modelSha256").GetString()));
+        Assert.That(Summary().GetProperty("weightsSha256").GetString(),
+            Is.EqualTo(Summary("undisturbed").GetProperty("weightsSha256").GetString()));
     }
 
     private string Out(string name = "out") => Path.Combine(_folder, name);
@@ -409,6 +409,6 @@ public sealed class SimulateTests
         [.. File.ReadLines(Path.Combine(Out(name), "rounds.jsonl")).Select(line =>
     {
         using var document = JsonDocument.Parse(line);
-        return document.RootElement.GetProperty("modelSha256").GetString();
+        return document.RootElement.GetProperty("weightsSha256").GetString();
     })];
 }

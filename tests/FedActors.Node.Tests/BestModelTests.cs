@@ -30,7 +30,7 @@ public sealed class BestModelTests
         var result = federation.ReadResult("small")!;
         Assert.That(result.KeptRound, Is.LessThan(3));
         var model = await hub.Operators!.ModelAsync(await hub.Operators.JobAsync("small", default), default);
-        Assert.That($"{model.Hash}", Is.EqualTo(result.ModelSha256));
+        Assert.That($"{model.Hash}", Is.EqualTo(result.WeightsSha256));
     }
 
     private static async Task StartHospitalsAsync(SmallFederation federation)

@@ -141,7 +141,7 @@ public sealed partial class ReportTests
     [Test]
     public void The_page_shows_how_to_repeat_the_run_and_where_the_data_come_from() =>
         Assert.That(Text(Page), Does.Contain("fedactors simulate job.conf --seed 1")
-            .And.Contain(MadeUpRun.ModelSha256).And.Contain("CC BY 4.0").And.Contain("FedActors 1.").And.Contain(
+            .And.Contain(MadeUpRun.WeightsSha256).And.Contain("CC BY 4.0").And.Contain("FedActors 1.").And.Contain(
                 "breast-tumour, 1"));
 
     [Test]
@@ -152,7 +152,7 @@ public sealed partial class ReportTests
         {
             Job = evil,
             Algorithm = evil,
-            ModelSha256 = evil,
+            WeightsSha256 = evil,
             Alone = AloneSummary.Of([MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = evil }]),
             Privacy = new PrivacySummary(evil, 1, 1e-5, 1, [new HospitalPrivacy(evil, 1, 1e-5, 1)]),
         };

@@ -40,7 +40,7 @@ public sealed class ResultFolderTests
         [
             "schema", "job", "seed", "algorithm", "hospitals", "rounds", "parameters", "durationSeconds", "federated",
             "pooled", "alone",
-            "ensemble", "secureAggregation", "privacy", "traffic", "participation", "modelSha256", "test",
+            "ensemble", "secureAggregation", "privacy", "traffic", "participation", "weightsSha256", "test",
             "peakMemoryMb",
             "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity",
             "warnings", "setupSha256", "planSha256", "testSha256",
@@ -98,7 +98,7 @@ public sealed class ResultFolderTests
         Assert.That(Keys(line), Is.EqualTo((string[])
         [
             "round", "attempt", "included", "dropped", "loss", "auroc", "bytesUp", "bytesDown", "durationMs",
-            "modelSha256", "epsilon", "logLoss",
+            "weightsSha256", "epsilon", "logLoss",
             "byHospitals", "shortened", "failed",
         ]));
         Assert.That(Keys(line["dropped"]![0]), Is.EqualTo((string[])["hospital", "phase", "reason"]));

@@ -198,7 +198,7 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(result.Steps.Select(step => step.Hospitals), Has.All.EqualTo((string[])["a", "b", "c"]));
         Assert.That(result.Metrics, Is.Not.Null);
         Assert.That(result.Warnings.Select(warning => warning.Code), Has.None.EqualTo(FaultNumber.NotFinite.Code()));
-        Assert.That(simulated.Summary.ModelSha256, Is.EqualTo(result.ModelSha256));
+        Assert.That(simulated.Summary.WeightsSha256, Is.EqualTo(result.WeightsSha256));
     }
 
     [Test]
@@ -393,7 +393,7 @@ public sealed class DisclosureTests : IDisposable
 
     private static double[] ListNumbers(JobResult result)
     {
-        var text = Encoding.UTF8.GetString((result with { ModelSha256 = null }).ToBytes());
+        var text = Encoding.UTF8.GetString((result with { ModelSha256 = null, WeightsSha256 = null }).ToBytes());
         var words = text.Split([' ', '\n', ','], StringSplitOptions.RemoveEmptyEntries);
         return [.. words.Where(word => double.TryParse(word, out _)).Select(double.Parse)];
     }

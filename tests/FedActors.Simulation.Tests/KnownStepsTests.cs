@@ -100,7 +100,7 @@ public sealed class KnownStepsTests
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
         Assert.That((result.Steps[0].Name, result.SecureAggregation!.RingBits), Is.EqualTo(("groups", 32)));
-        Assert.That(result.ModelSha256, Is.EqualTo(ReadResult().ModelSha256));
+        Assert.That(result.WeightsSha256, Is.EqualTo(ReadResult().WeightsSha256));
     }
 
     private JobResult ReadResult() => JobResult.Parse(File.ReadAllBytes(Path.Combine(_folder, "out", "result.json")));

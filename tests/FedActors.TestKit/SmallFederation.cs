@@ -243,7 +243,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>SHA-256 of the model that the hub has trained.</summary>
-    public string? ResultOf(string job) => ReadResult(job)?.ModelSha256;
+    public string? ResultOf(string job) => ReadResult(job)?.WeightsSha256;
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>
     public static Task<string> Simulated(string job) => Simulated(

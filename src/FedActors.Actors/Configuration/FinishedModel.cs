@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -16,9 +17,9 @@ public sealed class FinishedModel
 {
     public const string Key = "from";
 
-    private static readonly string[] Keys = ["target", "prediction", "model", "weights"];
+    private static readonly string[] Keys = ["target", "prediction", "columns", "model", "weights"];
 
-    // Either target and prediction, or the model's description and the SHA-256 of its weights.
+    // Either a score's target, prediction and columns, or a model's description and the SHA-256 of its weights.
     private readonly JsonObject _section;
 
     private FinishedModel(JsonObject section) => _section = section;
@@ -47,7 +48,7 @@ public sealed class FinishedModel
         {
             return ReadFolder(model, model.FilePath(Key));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or FormatException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException || IsDamage(e))
         {
             throw Refuse(model, $"'{model.FilePath(Key)}' holds no result that can be read.",
                 "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file.");
@@ -66,6 +67,8 @@ public sealed class FinishedModel
             if (!settings.TryAdd("prediction", prediction.DeepClone()))
                 throw Refuse(model, "The job names both a prediction and a model.", "Remove one of them.");
             settings.TryAdd("target", _section["target"]?.DeepClone());
+            if (_section["columns"] is { } columns)
+                settings[Score.ColumnsKey] = columns.DeepClone();
             return plan;
         }
         try
@@ -79,8 +82,7 @@ public sealed class FinishedModel
             return plan with { Model = trained, Start = weights };
         }
         // Another party may have written the section.
-        catch (Exception e) when (e is JsonException or FormatException or NullReferenceException or OverflowException
-            or InvalidOperationException or ArgumentException)
+        catch (Exception e) when (IsDamage(e))
         {
             throw Refuse(model, "The description of the model is damaged.", "Name the folder of a result.");
         }
@@ -90,19 +92,28 @@ public sealed class FinishedModel
     {
         var result = JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
         if (result.Score is { } score)
-            return new FinishedModel(new JsonObject { ["target"] = score.Target, ["prediction"] = score.Prediction });
+            return new FinishedModel(new JsonObject
+            {
+                ["target"] = score.Target,
+                ["prediction"] = score.Prediction,
+                ["columns"] = JsonSerializer.Serialize(score.Columns, ResultJson.Compact),
+            });
         if (result.Model is not { } description)
             throw Refuse(model, "The result has no model that predicts for other patients.",
                 "Name a training, or a regression that has converged and has neither strata nor family = cox.");
         using var file = File.OpenRead(Path.Combine(folder, "model.safetensors"));
         var (layout, numbers) = Safetensors.ReadAll(file);
         var weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
-        if ($"{weights.Hash}" != result.ModelSha256)
-            throw Refuse(model, "model.safetensors does not belong to result.json.", "Export the result again.");
         description["numbers"] = EnumText.Of(layout.Element);
-        var section = new JsonObject { ["model"] = description.ToJsonString(), ["weights"] = result.ModelSha256 };
+        if ($"{ModelHash.Of(ModelSettings.Read(description), weights.Hash)}" != result.ModelSha256)
+            throw Refuse(model, "The model does not have the SHA-256 that result.json names. Its description or "
+                + "model.safetensors was changed.", "Export the result again.");
+        var section = new JsonObject { ["model"] = description.ToJsonString(), ["weights"] = $"{weights.Hash}" };
         return new FinishedModel(section) { Weights = new StartWeights(layout.Lines, weights) };
     }
+
+    private static bool IsDamage(Exception e) => e is JsonException or FormatException or NullReferenceException
+        or OverflowException or InvalidOperationException or ArgumentException;
 
     private static FaultException Refuse(HoconReader model, string what, string fix) =>
         new(new Fault(FaultNumber.NoModelToStartFrom, what, $"{model.File}: {model.PathOf(Key)}", fix));

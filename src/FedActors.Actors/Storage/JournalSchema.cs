@@ -47,7 +47,7 @@ internal static class JournalSchema
         Message<MaskingEvent.SharesReleased>("shares-released/1", "Session", "Model", "Hospitals", "Message"),
         Message<MaskingEvent.LedgersWitnessed>("ledgers-witnessed/1", "Session", "Ledgers"),
         Message<MaskingEvent.ModelKnown>("model-known/1",
-            "Session", "Training", "Round", "Model", "Parameters", "IsComputed"),
+            "Session", "Training", "Round", "Model", "Parameters", "IsComputed", "Trained"),
         Message<MaskingEvent.SessionsClosed>("sessions-closed/1", "Session", "Job"),
         Message<MaskingEvent.Snapshot>("hospital-snapshot/1",
             "Session", "Ledgers", "Models", "Parameters", "Attempts", "Masked", "Signed", "Released"),

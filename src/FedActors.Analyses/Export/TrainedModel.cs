@@ -18,7 +18,7 @@ namespace FedActors.Analyses.Export;
 /// </summary>
 /// <param name="Job">The name of the job.</param>
 /// <param name="Weights">In the order and the number type of the model's layout.</param>
-/// <param name="Sha256">Identifies the parameters.</param>
+/// <param name="Sha256">The <see cref="ModelHash"/>, as text.</param>
 public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weights, string Sha256)
 {
     private const string Schema = "fedactors.model/2";

@@ -1,28 +1,40 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Regression;
 
 /// <summary>
-/// Each hospital fits the model to its own patients. It writes the estimates into its own place in one sum, so they
-/// are public. A hospital with a small group writes nothing.
+/// Each hospital fits the model to its own patients. The figures are all or none, because the main model minus the
+/// others' figures would reveal a hospital that withholds. So the first sum counts such hospitals. Only if there is
+/// none, each hospital writes its estimates into its own place in a second sum, which makes them public.
 /// </summary>
 internal sealed class ByHospital(RegressionJob regression) : IAnalysis
 {
-    public Disclosure Limits { get; } = new(MostRounds: 1)
+    private const int Digits = 3;
+
+    public Disclosure Limits { get; } = new(MostRounds: 2)
     {
-        Sums = ["this hospital's own coefficients and their errors, which are published under its name"],
+        Sums =
+        [
+            "whether this hospital must withhold its own coefficients",
+            "this hospital's own coefficients and their errors, which are published under its name",
+        ],
         ShowsHospitals = true,
     };
 
     public Step? NextStep(State state)
     {
-        if (state.Sums > 0)
+        if (state.Sums == 0)
+            return new SumStep("withhold", regression.Job, AskWhoWithholds(regression.CreateInput(state)));
+        if (state.Sums > 1 || state.Find<Withholding>()!.Hospitals > 0)
             return null;
         var hospitals = state.Find<FixedHospitals>()!.ToIds();
         var input = regression.CreateInput(state);
@@ -31,33 +43,35 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         return new SumStep("by-hospital", regression.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum) =>
-        state.With(
-            new HospitalEstimates(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
+    public State Fold(State state, OpenSum sum)
+    {
+        if (state.Sums == 0)
+            return state.With(new Withholding(sum.Totals[0]));
+        var numbers = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        return state.With(new HospitalEstimates(numbers));
+    }
 
     public JobResult Finish(State state, JobResult result)
     {
+        if (state.Find<HospitalEstimates>() is not { } estimates)
+            return WarnOfWithholding(result);
         var design = regression.CreateDesign(state);
         var hospitals = state.Find<FixedHospitals>()!.Names;
-        var places = state.Find<HospitalEstimates>()!.Numbers.Chunk(2 * design.Columns.Length).ToList();
+        var places = estimates.Numbers.Chunk(2 * design.Columns.Length).ToList();
         var single = new List<ResultRow>();
         var pooled = new List<ResultRow>();
-        var lacking = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var (k, column) in design.Columns.Index().Where(column => column.Item.Term is not null))
         {
             var studies = hospitals.Zip(places, (name, own) => new OwnEstimate(name, own[2 * k], own[2 * k + 1]))
-                .ToList();
-            lacking.UnionWith(studies.Where(study => !study.Exists).Select(study => study.Hospital));
-            var meta = new RandomEffects([.. studies.Where(study => study.Exists)]);
-            single.AddRange(
-                studies.Select(study => new ResultRow([column.Name, study.Hospital], meta.Describe(study))));
+                .ToArray();
+            // A hospital still withholds if the first sum was forged.
+            if (!Array.TrueForAll(studies, study => study.Exists))
+                return WarnOfWithholding(result);
+            var meta = new RandomEffects(studies);
+            foreach (var study in studies)
+                single.Add(new ResultRow([column.Name, study.Hospital], Array.ConvertAll(meta.Describe(study), Round)));
             pooled.Add(new ResultRow([column.Name], meta.Summarise()));
         }
-        if (lacking.Count > 0)
-            result = result.Warn(FaultNumber.EstimateMissing, "These hospitals have no estimate of their own for some "
-                + $"terms: {FitReport.Quote([.. lacking])}. Such a hospital has a group of fewer than "
-                + $"{result.MinimumCount} patients, too few patients, or no finite estimate. The main model includes "
-                + "its patients, but the heterogeneity does not.");
         return result
             .Add(new ResultTable("by-hospital", ["term", "hospital", .. RandomEffects.HospitalColumns], [.. single]))
             .Add(new ResultTable("heterogeneity", ["term", .. RandomEffects.SummaryColumns], [.. pooled]))
@@ -65,31 +79,55 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
                 + "with random effects (DerSimonian and Laird), which gives tau², I² and Cochran's Q.");
     }
 
-    // An estimate and its error for each column. The error 0 stands for no estimate.
-    private async ValueTask<double[]> FitAsync(FitInput input, JobPatients patients, CancellationToken stop)
+    private static JobResult WarnOfWithholding(JobResult result) => result.Warn(FaultNumber.EstimateMissing,
+        "The result has no figures of single hospitals, because at least one hospital must withhold its own. Such a "
+        + $"hospital has fewer than {result.MinimumCount} patients in a group or in a cell of outcome by term, too few "
+        + "patients, or no finite estimate of a term. The main model includes all hospitals. Use fewer terms, or join "
+        + "rare values.");
+
+    private static double Round(double value) =>
+        double.Parse(NumberText.Of(value, Digits), CultureInfo.InvariantCulture);
+
+    private TableQuestion AskWhoWithholds(FitInput input) => new(Length: 1, async (patients, stop) =>
+        [await FitAsync(input, patients, stop) is null ? 1 : 0]);
+
+    // An estimate and its error for each column; null if this hospital withholds. The intercept gets zeros.
+    private async ValueTask<double[]?> FitAsync(FitInput input, JobPatients patients, CancellationToken stop)
     {
         var method = input.Method;
-        var numbers = new double[2 * method.Columns];
-        var counts = new CohortCounts(regression.Selection, CohortCounts.Count(regression.Selection, patients));
-        var minimum = regression.Job.MinimumCount;
-        var fewest = Math.Max(minimum, (double)method.Columns * regression.Job.PatientsPerCoefficient);
-        if (counts.Used < fewest || counts.FindSmallGroup(minimum) is not null)
-            return numbers;
+        if (HasFewPatients(patients, method.Columns))
+            return null;
         if (TryFit(method, await input.Read(patients, stop)) is not { } estimates)
-            return numbers;
+            return null;
+        var numbers = new double[2 * method.Columns];
         for (var k = method.HasIntercept ? 1 : 0; k < method.Columns; k++)
         {
-            if (estimates.Publish(k, "") is { Estimate: { } value, StandardError: { } error }
-                && estimates.KeepsItsMeaning(k))
-            {
-                numbers[2 * k] = value;
-                numbers[2 * k + 1] = error;
-            }
+            if (estimates.Publish(k, "") is not { Estimate: { } value, StandardError: > 0 and { } error })
+                return null;
+            if (!estimates.KeepsItsMeaning(k))
+                return null;
+            numbers[2 * k] = value;
+            numbers[2 * k + 1] = error;
         }
         return numbers;
     }
 
-    // A failure depends on the patients, so it must look like any other missing estimate.
+    // An estimate and its error can determine the table of outcome by term. So its cells are groups too.
+    private bool HasFewPatients(JobPatients patients, int coefficients)
+    {
+        var selection = regression.Selection;
+        var counts = new CohortCounts(selection, CohortCounts.Count(selection, patients));
+        var minimum = regression.Job.MinimumCount;
+        var fewest = Math.Max(minimum, (double)coefficients * regression.Job.PatientsPerCoefficient);
+        if (counts.Used < fewest || counts.FindSmallGroup(minimum) is not null)
+            return true;
+        var records = selection.Apply(patients);
+        var outcome = new Variable(regression.Settings.Model.Outcome);
+        var tables = selection.Groupings.Select(grouping => new Grouping("", [outcome, .. grouping.Variables]));
+        return tables.SelectMany(table => table.Count(records)).Any(new SmallCounts(minimum).IsSmall);
+    }
+
+    // A failure depends on the patients, so it must look like any other reason to withhold.
     private static Estimates? TryFit(FitMethod method, PatientTable rows)
     {
         try
@@ -102,11 +140,13 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         }
     }
 
+    private sealed record Withholding(double Hospitals);
+
     private sealed record HospitalEstimates(double[] Numbers);
 
     /// <param name="Width">The numbers of one hospital.</param>
     private sealed record OwnEstimates(
-        ImmutableArray<HospitalId> Hospitals, int Width, Func<JobPatients, CancellationToken, ValueTask<double[]>> Fit)
+        ImmutableArray<HospitalId> Hospitals, int Width, Func<JobPatients, CancellationToken, ValueTask<double[]?>> Fit)
         : ITableQuestion
     {
         public int Length => WideNumbers.Measure(Hospitals.Length * Width);
@@ -118,7 +158,7 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
             var numbers = new double[Hospitals.Length * Width];
-            (await Fit(patients, stop)).CopyTo(numbers, Place * Width);
+            (await Fit(patients, stop))?.CopyTo(numbers, Place * Width);
             WideNumbers.Write(numbers, answer.Span);
         }
     }

@@ -43,7 +43,7 @@ public sealed class ExactFit(JobPlan job, Func<State, JobPlan> planIn) : IAnalys
         return Keep(state, search) with { Loss = search.MeanLoss };
     }
 
-    public JobResult Finish(State state, JobResult result) => result with { ModelSha256 = $"{state.Weights.Hash}" };
+    public JobResult Finish(State state, JobResult result) => result.WithWeights(state.Weights);
 
     private FitQuestion Ask(State state) =>
         new(planIn(state), state.Find<Search>()!.Propose()) { GivesAdvice = state.Sums + 1 == RoundOfAdvice };

@@ -44,8 +44,6 @@ internal sealed class RandomEffects
 
     public double[] Describe(OwnEstimate one)
     {
-        if (!one.Exists)
-            return Array.ConvertAll(HospitalColumns, _ => double.NaN);
         var (low, high) = Interval.Around(one.Value, one.Error);
         return [one.Value, one.Error, low, high, Weigh(one) / _estimates.Sum(Weigh)];
     }

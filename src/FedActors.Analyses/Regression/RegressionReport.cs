@@ -63,7 +63,8 @@ internal sealed class RegressionReport
         result = result.Add(new ResultTable("fit", ["statistic", "value"], [.. rows]));
         if (!_estimates.IsConverged || _method.HasOwnIntercepts)
             return result;
-        return result with { Score = ScoreText.Write(Model, _design, _estimates, _job.Cohort.Read(_state), _method.Family!) };
+        var counts = _job.Cohort.Read(_state);
+        return result with { Score = ScoreText.Write(_job, _design, _estimates, counts, _method.Family!) };
     }
 
     private string? NameRatio() => _method.Family switch

@@ -11,8 +11,9 @@ namespace FedActors.Analyses.Regression;
 internal static class ScoreText
 {
     public static Score Write(
-        FormulaModel model, Design design, Estimates estimates, CohortCounts counts, Family family)
+        RegressionJob regression, Design design, Estimates estimates, CohortCounts counts, Family family)
     {
+        var model = regression.Settings.Model;
         var summands = design.Columns.Index().Where(column => estimates.Exists(column.Index))
             .Select(column => column.Item.Factors.Select(factor => factor.Code)
                 .Prepend(NumberText.Of(estimates.Read(column.Index))))
@@ -27,10 +28,19 @@ internal static class ScoreText
         };
         // A level that no patient had must not pass for the reference.
         var known = model.Formula.Variables
-            .Where(variable => variable.HasLevels && counts.ListLevels(variable).Length < variable.Value.Levels.Length)
+            .Where(variable => CanHaveUnknownLevel(variable, counts))
             .Select(variable => Design.WriteMembership(variable, counts.ListLevels(variable))).ToList();
         if (known.Count > 0)
             prediction = $"ifelse({string.Join(" & ", known)}, {prediction}, NA)";
-        return new Score(model.Outcome.Name, prediction);
+        var columns = model.Formula.Inputs.Prepend(model.Outcome).SelectMany(value => value.Columns);
+        return Score.Declare(model.Outcome.Name, prediction, columns, regression.Job);
+    }
+
+    // The levels of factor(number) follow from the declared range, and other patients may have a wider one.
+    private static bool CanHaveUnknownLevel(Variable variable, CohortCounts counts)
+    {
+        if (variable.Value is { Kind: ValueKind.Category, Column: null })
+            return true;
+        return variable.HasLevels && counts.ListLevels(variable).Length < variable.Value.Levels.Length;
     }
 }

@@ -26,8 +26,10 @@ internal sealed class ValidatedModel : IValidated
         if (job.ListMetrics().IsEmpty)
             throw keys.Refuse(FaultNumber.MissingKey, "evaluation.metrics", "The model has no target.",
                 "Declare the metrics that its program sends, as in the job that trained it.");
-        foreach (var input in _preparation.Inputs.Where(_ => job.Model.Kind != ModelKind.External))
+        foreach (var input in _preparation.Inputs)
             RequireSameMeaning(input);
+        if (Target is { Unit: { } unit, Columns: [var measured, ..] })
+            RequireSameUnit(measured, unit);
     }
 
     public OutcomeKind Outcome => _job.Model.Outcome;
@@ -35,7 +37,7 @@ internal sealed class ValidatedModel : IValidated
     public Disclosure Limits => new(MostRounds: 0)
     {
         Columns = ReachedColumns.List(_job),
-        Work = [$"tests a finished model ({NameKind()})", $"Model: SHA-256 {_job.Start}"],
+        Work = [$"tests a finished model ({NameKind()})", $"Model: SHA-256 {_job.NameStart()}"],
     };
 
     private TargetPlan Target => _preparation.Target;
@@ -68,8 +70,8 @@ internal sealed class ValidatedModel : IValidated
         foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Values).Any()))
             result = result.Warn(FaultNumber.InputsChanged, $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
-        return result.Explain($"We tested a finished model ({NameKind()}, SHA-256 {_job.Start}) without training it. "
-            + "Missing inputs were treated as in its training. If it was trained on these patients, "
+        return result.Explain($"We tested a finished model ({NameKind()}, SHA-256 {_job.NameStart()}) without "
+            + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
             + "the figures are too good.");
     }
 
@@ -98,14 +100,28 @@ internal sealed class ValidatedModel : IValidated
         _ => classes.Count == 0 && value is (0 or 1),
     };
 
+    // The model finds the values of a category by their names, so their order does not matter.
     private void RequireSameMeaning(InputPlan input)
     {
+        if (_job.Model.Kind == ModelKind.External)
+        {
+            RequireSameUnit(input.Column, input.Unit);
+            return;
+        }
+        var type = input switch
+        {
+            { Kind: ColumnKind.Category } => ColumnType.Category,
+            { IsBoolean: true } => ColumnType.Boolean,
+            _ => ColumnType.Number,
+        };
         var declared = Declare(input.Column);
-        var hasOtherUnit = input.Unit.Length > 0 && declared.Unit.Length > 0 && input.Unit != declared.Unit;
-        if (hasOtherUnit || input.Kind == ColumnKind.Category != (declared.Type == ColumnType.Category))
-            throw new FaultException(new Fault(FaultNumber.DeclarationDiffers,
-                $"'{declared.Name}' has another type or unit than in the model's training.", $"job.{Key}",
-                "Convert the column in the hospitals' queries, and declare it as the training did."));
+        ColumnMeaning.Of(declared with { Type = type, Unit = input.Unit }).RequireSame(declared);
+    }
+
+    private void RequireSameUnit(string column, string unit)
+    {
+        if (_dictionary.Find(column) is { } declared)
+            ColumnMeaning.Of(declared with { Unit = unit }).RequireSame(declared);
     }
 
     private DeclaredColumn Declare(string column) => _dictionary.Require(column, $"job.{Key}");

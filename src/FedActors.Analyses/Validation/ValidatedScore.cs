@@ -1,3 +1,4 @@
+using System.Text.Json;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Core.Evaluation;
@@ -10,14 +11,18 @@ namespace FedActors.Analyses.Validation;
 /// <summary>A prediction that is an expression, such as a published score.</summary>
 internal sealed class ValidatedScore : IValidated
 {
+    private readonly JobPlan _job;
     private readonly Expression _target;
     private readonly Expression _prediction;
 
-    public ValidatedScore(AnalysisSettings keys)
+    public ValidatedScore(JobPlan job, AnalysisSettings keys)
     {
+        _job = job;
         if (!keys.Has("prediction"))
             throw keys.Refuse(FaultNumber.MissingKey, "prediction", "Nothing says what to validate.",
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
+        if (keys.Has(Score.ColumnsKey))
+            RequireSameMeaning(keys, new DataDictionary(job.Dictionary));
         _target = keys.ReadExpression("target");
         _prediction = keys.ReadExpression("prediction");
         if (_prediction.Kind == ValueKind.Category)
@@ -62,8 +67,37 @@ internal sealed class ValidatedScore : IValidated
     public JobResult Describe(State state, JobResult result)
     {
         var target = _target is { Column.Values: [_, var yes] } ? $"{_target.Name} = {yes}" : _target.Name;
-        return (result with { Score = new Score(_target.Name, _prediction.Name) }).Explain(
+        var score = Score.Declare(_target.Name, _prediction.Name, _target.Columns.Concat(_prediction.Columns), _job);
+        return (result with { Score = score }).Explain(
             $"We tested a fixed prediction of {target}, without refitting it: {_prediction.Name}. If the prediction "
             + "was derived from these patients, the figures are too good.");
+    }
+
+    // An undeclared column is no fault here, because the job may name another target.
+    private static void RequireSameMeaning(AnalysisSettings keys, DataDictionary dictionary)
+    {
+        foreach (var meaning in ReadMeanings(keys))
+        {
+            if (dictionary.Find(meaning.Name) is { } declared)
+                meaning.RequireSame(declared);
+        }
+    }
+
+    private static ColumnMeaning[] ReadMeanings(AnalysisSettings keys)
+    {
+        var damaged = keys.Refuse(FaultNumber.NoModelToStartFrom, "model.from",
+            "The description of the model is damaged.", "Name the folder of a result.");
+        try
+        {
+            var meanings = JsonSerializer.Deserialize<ColumnMeaning[]>(
+                keys.ReadText(Score.ColumnsKey), ResultJson.Compact) ?? throw damaged;
+            if (!Array.TrueForAll(meanings, one => one is { Name: not null, Unit: not null, Values.IsDefault: false }))
+                throw damaged;
+            return meanings;
+        }
+        catch (JsonException)
+        {
+            throw damaged;
+        }
     }
 }

@@ -25,8 +25,8 @@ internal sealed class ValidationJob
     public ValidationJob(JobPlan job)
     {
         _job = job;
-        var keys = new AnalysisSettings(job, "target", "prediction", "thresholds");
-        _model = job.Model.Kind == ModelKind.None ? new ValidatedScore(keys) : new ValidatedModel(job, keys);
+        var keys = new AnalysisSettings(job, "target", "prediction", Score.ColumnsKey, "thresholds");
+        _model = job.Model.Kind == ModelKind.None ? new ValidatedScore(job, keys) : new ValidatedModel(job, keys);
         _model.AddTo(_selection);
         if (_model.Outcome != OutcomeKind.Binary)
             keys.Forbid("thresholds", "the target is not yes or no");

@@ -125,7 +125,7 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
             var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
             var quiet = terminal with { Progress = silent };
             await hub.UseAsync(
-                node => OperatorCommands.ExportAsync(node, job, folder, DataStory.None, quiet, visit.Cancel),
+                node => OperatorCommands.ExportAsync(node, job, folder, quiet, visit.Cancel),
                 visit.Cancel);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);

@@ -284,6 +284,7 @@ public enum FaultNumber
     ResultNotSigned = 8211,
     ResultChanged = 8212,
     SignatureWrong = 8213,
+    SignerMissing = 8215,
 
     ConsoleUnavailable = 8300,
     LoginNeeded = 8301,

@@ -91,7 +91,7 @@ public abstract record MaskingTask(string Job)
     {
         public override Outcome Run() => new StartChecked(this,
             IsRight: Models.Trusts(Claim) || Round.Run.IsStart(Round.State),
-            IsAllowed: Round.Run.Job.Start is { } start && Allows(start));
+            IsAllowed: Round.Run.Job.NameStart() is { } start && Allows(start));
     }
 
     /// <summary>Computes the next state from this round's state and its open sum.</summary>

@@ -61,12 +61,16 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     {
         if (Pending is not { Offer: var offer } request || _startCheck is not null || proven.Id != offer.Id)
             return;
-        var start = offer.Id.Round == 1 ? offer.Plan.Start : null;
+        var start = offer.Id.Round == 1 ? offer.Plan.NameStart() : null;
         var claim = start is null ? request.Claim : ModelClaim.OfStart(start.Value);
         var signers = claim.SignersAmong(proven.Signatures, request.Site.Security!.Roster);
         var needed = RoundCode.ChooseThresholds(offer.Plan, offer.Cohort.Length).Corrupt + 1;
         if (signers >= needed)
             Trust(request);
+        else if (start is not null && offer.Plan.HasOwnSettings)
+            Decline(request, $"This hospital does not know the model in job.model.from, whose SHA-256 is {start}. "
+                + "The hash covers the weights, the inputs and the target. Use an unchanged result. For a model "
+                + "from elsewhere, add the hash to the policy's allowed-starts.");
         else if (start is not null)
             Decline(request, $"This hospital does not know the job's start weights, whose SHA-256 is {start}. "
                 + "Name their file as start beside the trainer's command; the node needs no restart for this. "
@@ -113,7 +117,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         _startCheck = null;
         if (verdict is not { IsRight: true })
             Decline(request, "The first model is not the one that the plan names.");
-        else if (request.Offer.Plan.Start is { } named && !verdict.IsAllowed
+        else if (request.Offer.Plan.NameStart() is { } named && !verdict.IsAllowed
             && !Chain.Supports(ModelClaim.OfStart(named)))
             AskOthers(request, ModelClaim.OfStart(named));
         else
@@ -128,8 +132,11 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         var (training, round) = (task.Fold.Before.Training, task.Id.Round + 1);
         if (computed?.Next is { } known)
         {
-            hospital.Record(
-                new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true));
+            var step = task.Round.Step;
+            var model = new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true);
+            if (step.Iteration > 0)
+                model = model with { Trained = ModelHash.Of(step.Plan.Model, known.Parameters) };
+            hospital.Record(model);
             Cache.Trust(new ModelClaim(training, round, known.State));
         }
         hospital.Effects.Send(_aggregator, new RoundProtocol.SumApplied(task.Id, hospital.Id));

@@ -341,7 +341,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         // A warning can quote figures that come from patients. So the log gets only its number.
         foreach (var warning in finished.Result.Warnings)
             Effects.Warn("{Number}: the result of job {Job} has a warning. Run 'job show'", warning.Code, name);
-        var reason = finished.Result.ModelSha256 is { } model ? $"its model is {model}" : "its result is stored";
+        var reason = finished.Result.WeightsSha256 is { } model ? $"its model is {model}" : "its result is stored";
         if ((finished.Evidence?.FindDispute() ?? finished.Evidence?.FindLackOfSigners()) is { } doubt)
         {
             Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, doubt);

@@ -215,7 +215,7 @@ public sealed class SupervisorMachine : StateMachine
     // Hospitals ask about this round's model, or about the start that the plan names.
     private bool IsAboutThisRound(ModelClaim claim) =>
         claim == new ModelClaim(RoundCode.NameTraining(_state.PlanHash), _id.Round, StateHash)
-        || _order!.Plan.Start is { } start && claim == ModelClaim.OfStart(start);
+        || _order!.Plan.NameStart() is { } start && claim == ModelClaim.OfStart(start);
 
     private void Open(SupervisionProtocol.OpenRound order)
     {

@@ -27,7 +27,8 @@ public static class DeclaredInputs
         if (job.Model.IsUnknownProgram)
         {
             var target = BindProgram(job, wanted.Target, dictionary, $"{file}: job.target");
-            return job.With(wanted with { Target = target });
+            var listed = wanted.Inputs.Select(input => input with { Unit = dictionary.Find(input.Column)?.Unit ?? "" });
+            return job.With(new Preparation([.. listed], target));
         }
         if (job.Model.Kind == ModelKind.External)
             return job;
@@ -74,7 +75,7 @@ public static class DeclaredInputs
                 $"'{declared.Name}' names files, which only a program can read.", where, "Leave the column out."));
         input = input with { Column = declared.Name, Unit = declared.Unit, MissingCodes = declared.Missing };
         if (declared.Type != ColumnType.Category)
-            return input with { Kind = ColumnKind.Number };
+            return input with { Kind = ColumnKind.Number, IsBoolean = declared.Type == ColumnType.Boolean };
         if (input is { Kind: ColumnKind.Number, IsOptional: false })
             throw new FaultException(new Fault(FaultNumber.InputUnusable,
                 $"'{declared.Name}' is a category, so it has no centre, scale or transform.", where,
@@ -129,6 +130,8 @@ public static class DeclaredInputs
             RequireNumber(declared, where);
         else
             RequireBoolean(declared, where);
+        if (dictionary.Find(target.Columns[0]) is { Unit.Length: > 0 } measured)
+            target = target with { Unit = measured.Unit };
         return job.Model.Kind == ModelKind.None ? target : target with { Kind = kind };
     }
 

@@ -50,6 +50,9 @@ public sealed record InputPlan(string Column)
     /// <summary>The declared unit, for reports.</summary>
     public string Unit { get; init; } = "";
 
+    /// <summary>Whether the column is declared as yes or no.</summary>
+    public bool IsBoolean { get; init; }
+
     /// <summary>For counts in ranges: the smallest number that counts. The inputs of a model have none.</summary>
     public double? Minimum { get; init; }
 
@@ -156,6 +159,9 @@ public sealed record TargetPlan
     /// <summary>A target of yes and no: the share of positive training records, to two digits. Null if no statistics
     /// ran, or if the job has noise.</summary>
     public double? Share { get; init; }
+
+    /// <summary>The declared unit of a number, or of the time until an event; null if there is none.</summary>
+    public string? Unit { get; init; }
 
     /// <summary>The target's name for readers.</summary>
     [JsonIgnore]

@@ -48,6 +48,12 @@ public sealed record JobPlan(
     /// </summary>
     public Digest? Start { get; init; }
 
+    /// <summary>
+    /// The hash by which hospitals must know the job's start; null if the job names none. A job that applies a finished
+    /// model needs its <see cref="ModelHash"/>, so that nobody can give known weights another meaning.
+    /// </summary>
+    public Digest? NameStart() => HasOwnSettings && Start is { } weights ? ModelHash.Of(Model, weights) : Start;
+
     /// <summary>The number of training patients, if <see cref="Patients"/> counts records and some patients have
     /// several; else 0. A hospital's policy and the choice of the ring read this number.</summary>
     public long DistinctPatients { get; init; }

@@ -16,7 +16,17 @@ public static class ModelSettings
     /// <summary>What the plan says about its model, with the keys of <c>model.json</c>.</summary>
     public static JsonObject Describe(JobPlan plan)
     {
-        var model = plan.Model;
+        var description = Describe(plan.Model);
+        if (plan.Model.Outcome == OutcomeKind.Binary && plan.Evaluation.Threshold is { } threshold)
+            description["threshold"] = threshold;
+        if (plan.Evaluation.Horizon is { } horizon)
+            description["wantedHorizon"] = horizon;
+        return description;
+    }
+
+    /// <summary>What the model's weights mean. <see cref="ModelHash"/> covers all of it.</summary>
+    internal static JsonObject Describe(ModelPlan model)
+    {
         var description = new JsonObject
         {
             ["kind"] = EnumText.Of(model.Kind),
@@ -28,10 +38,6 @@ public static class ModelSettings
             description["layout"] = new JsonArray([.. model.Tensors.Select(line => JsonValue.Create(line))]);
         if (model.Kind == ModelKind.External || model.Element == ElementType.Float32)
             description["numbers"] = EnumText.Of(model.Element);
-        if (model.Outcome == OutcomeKind.Binary && plan.Evaluation.Threshold is { } threshold)
-            description["threshold"] = threshold;
-        if (plan.Evaluation.Horizon is { } horizon)
-            description["wantedHorizon"] = horizon;
         return description;
     }
 
@@ -54,7 +60,7 @@ public static class ModelSettings
         return model;
     }
 
-    /// <summary>Reads <see cref="Describe"/>. The caller applies the model's <see cref="Preparation"/>.</summary>
+    /// <summary>Reads <see cref="Describe(JobPlan)"/>. The caller applies the model's <see cref="Preparation"/>.</summary>
     /// <exception cref="JsonException">A setting has the wrong type. Other damage gives other exceptions.</exception>
     public static ModelPlan Read(JsonNode description)
     {

@@ -61,11 +61,11 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         return state with { Weights = next, Loss = sum.Decoded.Loss };
     }
 
-    public JobResult Finish(State state, JobResult result) => WarnOfSelection(state, result) with
-    {
-        ModelSha256 = $"{state.Weights.Hash}",
-        KeptRound = state.Find<ModelSelection>() is { KeepsBest: true } best ? best.Round : null,
-    };
+    public JobResult Finish(State state, JobResult result) =>
+        WarnOfSelection(state, result).WithWeights(state.Weights) with
+        {
+            KeptRound = state.Find<ModelSelection>() is { KeepsBest: true } best ? best.Round : null,
+        };
 
     private IEnumerable<string> ListSums()
     {

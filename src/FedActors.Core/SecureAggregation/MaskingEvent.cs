@@ -55,7 +55,12 @@ public abstract record MaskingEvent(Digest Session)
     /// <param name="IsComputed">Whether this hospital computed the model from an open sum. Otherwise the plan names the
     /// model, or other hospitals signed it.</param>
     public sealed record ModelKnown(Digest Training, long Round, Digest Model, Digest Parameters, bool IsComputed)
-        : MaskingEvent(default(Digest));
+        : MaskingEvent(default(Digest))
+    {
+        /// <summary>The <see cref="Jobs.ModelHash"/>, if a round of training gave the model. Another job may test it.
+        /// </summary>
+        public Digest? Trained { get; init; }
+    }
 
     /// <summary>
     /// New heads of other hospitals' privacy ledgers, from a round with plain sums. Belongs to no session.

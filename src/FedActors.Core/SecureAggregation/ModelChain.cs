@@ -17,12 +17,11 @@ namespace FedActors.Core.SecureAggregation;
 /// <param name="Training">Identifies the plan, like <see cref="RoundSpec.Training"/>. Default for a start, which
 /// belongs to no plan yet.</param>
 /// <param name="Round">The round that trains on the model. 0 for a start.</param>
-/// <param name="Model">SHA-256 of the model. For a start: SHA-256 of its parameters, without a strategy's
-/// state.</param>
+/// <param name="Model">SHA-256 of the model. For a start: <see cref="Jobs.JobPlan.NameStart"/>.</param>
 public sealed record ModelClaim(Digest Training, long Round, Digest Model)
 {
-    /// <summary>States that these parameters are those of a model that hospitals trained together.</summary>
-    public static ModelClaim OfStart(Digest parameters) => new(default, 0, parameters);
+    /// <summary>States that hospitals trained this start together.</summary>
+    public static ModelClaim OfStart(Digest start) => new(default, 0, start);
 
     /// <summary>What a hospital signs.</summary>
     public Digest Statement() =>
@@ -68,9 +67,10 @@ public sealed class ModelChain
     {
         // The round before may be repeated, so its model stays known.
         var before = Find(known.Training, known.Round - 1);
-        return new ModelChain(
-            _newest.SetItem(known.Training, before is null ? [known] : [before, known]),
-            known.IsComputed ? _parameters.Add(known.Parameters) : _parameters);
+        var starts = known.IsComputed ? _parameters.Add(known.Parameters) : _parameters;
+        if (known.Trained is { } trained)
+            starts = starts.Add(trained);
+        return new ModelChain(_newest.SetItem(known.Training, before is null ? [known] : [before, known]), starts);
     }
 
     internal static ModelChain Restore(

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
@@ -86,8 +87,12 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>Everything that a prediction needs except the weights; null for a job without a model.</summary>
     public JsonObject? Model { get; init; }
 
-    /// <summary>Identifies the weights; null for a job without a model.</summary>
+    /// <summary>The <see cref="ModelHash"/>, which covers the weights and their meaning; null without weights.
+    /// </summary>
     public string? ModelSha256 { get; init; }
+
+    /// <summary>Identifies the weights, as the hub stores them; null for a job without a model.</summary>
+    public string? WeightsSha256 { get; init; }
 
     /// <summary>The job with everything that its sums have decided. It is not published.</summary>
     [JsonIgnore]
@@ -122,6 +127,13 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The result of a job that trains the model of this plan.</summary>
     public JobResult WithModel(JobPlan decided) =>
         this with { Plan = decided, Model = ModelSettings.Describe(decided) };
+
+    /// <summary>The result with the hashes of these weights. They belong to the model of <see cref="Plan"/>.</summary>
+    public JobResult WithWeights(GlobalModel weights) => this with
+    {
+        ModelSha256 = $"{ModelHash.Of(Plan!.Model, weights.As(Plan.Model.Layout).ParametersHash)}",
+        WeightsSha256 = $"{weights.Hash}",
+    };
 
     /// <summary>The result with one more key in its <see cref="Model"/>.</summary>
     public JobResult AddToModel(string key, JsonNode value)

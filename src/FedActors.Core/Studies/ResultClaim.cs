@@ -14,5 +14,5 @@ public sealed record ResultClaim(SignedStudy Study, SignedJob Job, Digest Result
 
     /// <summary>The <see cref="Model"/> of a job that has ended with this state and this result.</summary>
     public static Digest NameModel(State state, JobResult result) =>
-        result.ModelSha256 is null ? default : state.Weights.As(result.Plan!.Model.Layout).ParametersHash;
+        result.WeightsSha256 is null ? default : state.Weights.As(result.Plan!.Model.Layout).ParametersHash;
 }

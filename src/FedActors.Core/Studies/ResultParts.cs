@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Studies;
 
@@ -52,7 +53,21 @@ public sealed record ResultTest(string Name, double Statistic, double Df, double
 
 /// <summary>A prediction for each patient. Both texts are expressions for the analysis <c>validate</c>, and for R.
 /// </summary>
-public sealed record Score(string Target, string Prediction);
+/// <param name="Columns">What the columns of both texts mean.</param>
+public sealed record Score(string Target, string Prediction, ImmutableArray<ColumnMeaning> Columns)
+{
+    /// <summary>The setting of <c>validate</c> that holds the <see cref="Columns"/>, as JSON. <c>model.from</c> fills
+    /// it in.</summary>
+    public const string ColumnsKey = "prediction-columns";
+
+    /// <summary>The score with the meaning that this dictionary gives to its columns.</summary>
+    public static Score Declare(string target, string prediction, IEnumerable<string> columns, JobPlan job)
+    {
+        var dictionary = new DataDictionary(job.Dictionary);
+        var meanings = columns.Distinct().Select(column => ColumnMeaning.Of(dictionary.Find(column)!));
+        return new Score(target, prediction, [.. meanings]);
+    }
+}
 
 /// <summary>All rounds of one step.</summary>
 /// <param name="Hospitals">Those in at least one of its sums, sorted.</param>

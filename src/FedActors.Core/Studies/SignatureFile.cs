@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Studies;
 
@@ -38,12 +37,6 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 
     [JsonPropertyOrder(-1)]
     public string Schema { get; init; } = CurrentSchema;
-
-    /// <summary>The title and the words that the exporter chose for the report. Nobody signs them.</summary>
-    public DataStory Words { get; init; } = DataStory.None;
-
-    /// <summary>The version of FedActors that wrote the report and the tables. Nobody signs it.</summary>
-    public string WrittenBy { get; init; } = "";
 
     public byte[] ToBytes() => [.. JsonSerializer.SerializeToUtf8Bytes(this, Json), (byte)'\n'];
 

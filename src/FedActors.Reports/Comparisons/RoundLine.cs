@@ -27,7 +27,7 @@ public sealed record RoundLine(
     long BytesUp,
     long BytesDown,
     double DurationMs,
-    string ModelSha256,
+    string WeightsSha256,
     double Epsilon,
     double LogLoss,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] Metrics? ByHospitals = null)

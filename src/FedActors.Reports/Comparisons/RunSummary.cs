@@ -14,7 +14,7 @@ namespace FedActors.Reports.Comparisons;
 /// <param name="Parameters">The number of parameters of the model.</param>
 /// <param name="Ensemble">The metrics of the mean of the hospitals' predictions. This is the fair comparison for the
 /// federated model.</param>
-/// <param name="ModelSha256">SHA-256 of the final model, 64 hex digits. The hashed bytes are the parameters as
+/// <param name="WeightsSha256">SHA-256 of the final model, 64 hex digits. The hashed bytes are the parameters as
 /// little-endian binary64, then the state of the strategy (momentum, moments, a control) if it keeps any.</param>
 /// <param name="Test">The held-out cases that all models were tested on.</param>
 /// <param name="PeakMemoryMb">Largest resident memory of the process, in MB of 1,000,000 bytes; NaN if not
@@ -41,7 +41,7 @@ public sealed record RunSummary(
     PrivacySummary Privacy,
     TrafficSummary Traffic,
     ParticipationSummary Participation,
-    string ModelSha256,
+    string WeightsSha256,
     TestSummary Test,
     double PeakMemoryMb,
     int ModelRound = 0,

@@ -55,7 +55,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     {
         // A node refuses a delta that is too large for its patients.
         var delta = Math.Min(SimulatedPrivacy.DeltaLifetime, Math.BitDecrement(0.1 / hospital.NominalPatients));
-        var start = job.Plan.Start is { } hash ? $"\"{hash}\"" : "";
+        var start = job.Plan.NameStart() is { } hash ? $"\"{hash}\"" : "";
         File.WriteAllText(PathOf(PolicyName), $$"""
             # This policy allows what a simulation allows. Never use it at a hospital: begin with hocon/policy.conf.
             policy {

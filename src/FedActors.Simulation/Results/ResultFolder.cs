@@ -46,7 +46,7 @@ public sealed class ResultFolder(string path)
     public void WriteResult(JobResult result)
     {
         var tables = CsvTables.List(result).ToDictionary(CsvTables.NameFile);
-        var earlier = ListOwnFiles(withModel: result.ModelSha256 is null);
+        var earlier = ListOwnFiles(withModel: result.WeightsSha256 is null);
         foreach (var (name, table) in tables)
         {
             if (File.Exists(Locate(name)) && !earlier.Contains(name) && !Holds(table))
@@ -61,22 +61,23 @@ public sealed class ResultFolder(string path)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
     }
 
-    /// <summary>Writes all files of a federation's result. They follow from the arguments alone.</summary>
+    /// <summary>Writes all files of a federation's result. They follow from the arguments alone, so the
+    /// hospitals' signatures cover every word.</summary>
     /// <param name="weights">Null for a job without a model.</param>
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
-    public void WriteExport(JobResult result, GlobalModel? weights, DataStory story)
+    public void WriteExport(JobResult result, GlobalModel? weights)
     {
         if (result.Analysis == JobPlan.Train)
             WriteResult(result);
         else if (result.Analysis == JobPlan.Describe)
-            WritePatients(new DescribedPatients(result, story, IsSimulation: false));
+            WritePatients(new DescribedPatients(result, DataStory.None, IsSimulation: false));
         else
-            WritePaper(new PaperView(result, story));
+            WritePaper(new PaperView(result, DataStory.None));
         if (weights is null)
             return;
         var model = TrainedModel.Read(result, weights);
         WriteModel(model);
-        WriteReport(new ModelView(result, model.Model, story));
+        WriteReport(new ModelView(result, model.Model, DataStory.None));
     }
 
     /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
@@ -185,7 +186,7 @@ public sealed class ResultFolder(string path)
             var result = JobResult.Parse(File.ReadAllBytes(Locate("result.json")));
             var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
             files.AddRange(Figures.List(result).Select(NameFile));
-            if (withModel && result.ModelSha256 is not null)
+            if (withModel && result.WeightsSha256 is not null)
                 files.AddRange(ModelFiles);
             return files;
         }

@@ -40,29 +40,29 @@ public sealed class SignedFolder(string path)
     }
 
     /// <param name="signatures">Its signatures are checked.</param>
-    /// <param name="version">The version of this program.</param>
     /// <exception cref="FaultException">FA-8212: a file was changed, or a signed file is missing.</exception>
-    public CheckedFiles Compare(SignatureFile signatures, string version)
+    public CheckedFiles Compare(SignatureFile signatures)
     {
         var claim = signatures.Evidence.Claim;
         var bytes = Read(ResultFile, File.ReadAllBytes);
         if (Digest.Of(bytes) != claim.Result)
             throw Changed(ResultFile, "The file is not the one that the hospitals signed.");
         var result = Read(ResultFile, _ => JobResult.Parse(bytes));
-        var weights = result.ModelSha256 is null ? null : Read(WeightsFile, ReadWeights);
+        var weights = result.WeightsSha256 is null ? null : Read(WeightsFile, ReadWeights);
         if (weights is not null && weights.Hash != claim.Model)
             throw Changed(WeightsFile, "The model is not the one that the hospitals signed.");
         var scratch = Directory.CreateTempSubdirectory("fedactors-verify-");
         try
         {
-            new ResultFolder(scratch.FullName).WriteExport(result, weights, signatures.Words);
+            new ResultFolder(scratch.FullName).WriteExport(result, weights);
             var expected = ListFiles(scratch.FullName);
             var present = ListFiles(path).Remove(SignatureFile.Name);
             var matching = expected.RemoveAll(name => !present.Contains(name));
             foreach (var name in matching.Remove(ResultFile))
             {
                 if (Read(name, HashFile) != HashFile(Path.Combine(scratch.FullName, name)))
-                    throw Changed(name, ExplainDifference(signatures.WrittenBy, version));
+                    throw Changed(name, "The file does not follow from the signed result. It was changed, or "
+                        + "another version of FedActors wrote it.");
             }
             return new CheckedFiles(result, matching, expected.RemoveRange(matching), present.RemoveRange(matching));
         }
@@ -70,15 +70,6 @@ public sealed class SignedFolder(string path)
         {
             scratch.Delete(recursive: true);
         }
-    }
-
-    private static string ExplainDifference(string writtenBy, string version)
-    {
-        const string What = "The file does not follow from the signed result.";
-        if (writtenBy == version)
-            return What;
-        return $"{What} It may only be from another version: the folder names FedActors {PeerText.Safe(writtenBy)}, "
-            + $"and this is {version}. Verify with that version, or move this file out of the folder.";
     }
 
     private static ImmutableArray<string> ListFiles(string folder)

@@ -49,7 +49,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(8));
         var shown = (await One(hub, "job show", "small")).Document;
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
-        Assert.That(shown["modelSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
+        Assert.That(shown["weightsSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
         var explained = await One(hub, "rounds explain", "2");
         Assert.That(explained.Text, Does.Contain("Round 2 of study.small was committed in attempt 1 with 3 hospitals.")
             .And.Contain("In:  berlin, madrid, paris"));
@@ -202,7 +202,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "job export", "small")).Text, Does.Contain(model));
         Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(FaultNumber.JobIsOver));
         var shown = await One(hub, "rounds show", $"{SmallFederation.FirstRounds + 40}");
-        Assert.That(shown.Document["modelSha256"]!.GetValue<string>(), Is.EqualTo(model));
+        Assert.That(shown.Document["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
         Assert.That(shown.Text, Does.Contain("In:       berlin, madrid, paris").And.Contain("Out:      none"));
         Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(FaultNumber.RoundUnknown));
     }

@@ -144,7 +144,7 @@ public sealed class JournalSerializerTests : ActorTest
             CalibrationError = 0.1,
         }), "round-committed/1"),
         (new MaskingEvent.LedgersWitnessed([Head]), "ledgers-witnessed/1"),
-        (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true), "model-known/1"),
+        (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true) { Trained = Two }, "model-known/1"),
         (new SchedulerEvent.StudyProposed(At, Study), "study-proposed/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
         (new FederationEvent.ResultSigned(At, new ResultEvidence(

@@ -245,7 +245,7 @@ public sealed class RehearseTests
 
         var (exitCode, output, error) = rehearsal.Wait();
         Assert.That(exitCode, Is.Zero, error);
-        Assert.That(shown, Does.Contain($"Newest model: {JsonNode.Parse(output)!["modelSha256"]!}"));
+        Assert.That(shown, Does.Contain($"Newest model: {JsonNode.Parse(output)!["weightsSha256"]!}"));
         Assert.That(ListProcesses(job), Is.Empty);
     }
 

@@ -242,7 +242,7 @@ public sealed class ManyJobsTests
         public List<string> ListModels(string job)
         {
             var rounds = Ask("rounds", "list", "--job", job)["rounds"]!.AsArray();
-            return [.. rounds.Select(round => round!["modelSha256"]!.GetValue<string>())];
+            return [.. rounds.Select(round => round!["weightsSha256"]!.GetValue<string>())];
         }
 
         /// <summary>Exports the job's result, and returns the folder.</summary>

@@ -7,6 +7,17 @@ namespace FedActors.Simulation.Tests.Papers;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class FinishedModelTests : IDisposable
 {
+    private const string Logistic = "analysis = regression, family = binomial";
+
+    private const string Dictionary = """
+        dictionary {
+          age { type = number, unit = years, minimum = 0, maximum = 120 }
+          sex { type = category, values = [F, M] }
+          smokes { type = boolean }
+          sick { type = boolean }
+        }
+        """;
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fedactors-");
 
     public void Dispose() => _folder.Delete(recursive: true);
@@ -60,7 +71,7 @@ public sealed class FinishedModelTests : IDisposable
         Run("fit", "target = sick, inputs = [age]");
         var weights = Path.Combine(_folder.FullName, "fit", "model.safetensors");
         File.WriteAllBytes(weights, [.. File.ReadAllBytes(weights)[..^1], 0]);
-        Assert.That(ValidateAsync, Throws.InstanceOf<FaultException>().With.Message.Contains("does not belong"));
+        Assert.That(ValidateAsync, Throws.InstanceOf<FaultException>().With.Message.Contains("was changed"));
 
         Run("cox", "analysis = regression, family = cox, formula = \"Surv(days, died) ~ age\"");
         Assert.That(
@@ -68,8 +79,54 @@ public sealed class FinishedModelTests : IDisposable
             Throws.InstanceOf<FaultException>().With.Message.Contains("no model that predicts"));
     }
 
-    private Task<JobResult> ValidateAsync() =>
-        Paper.RunAsync($"analysis = validate, model.from = \"{_folder.FullName.Replace('\\', '/')}/fit\"");
+    [Test]
+    public async Task A_test_names_the_hash_of_the_training_and_a_changed_scale_is_refused()
+    {
+        var trained = Run("fit", "target = sick, inputs = [age], training { algorithm = fedadam, rounds = 2 }");
+        Assert.That((await ValidateAsync()).Methods, Has.Some.Contain($"SHA-256 {trained.ModelSha256}"));
+
+        var age = trained.Model!["columns"]![0]!;
+        age["scale"] = -(double)age["scale"]!;
+        await File.WriteAllBytesAsync(Path.Combine(_folder.FullName, "fit", "result.json"), trained.ToBytes());
+
+        Assert.That(ValidateAsync, Throws.InstanceOf<FaultException>().With.Message.Contains("was changed"));
+    }
+
+    [TestCase($"{Logistic}, formula = \"sex ~ age\"", "sex.values = [M, F]", "'sex'")]
+    [TestCase($"{Logistic}, formula = \"sick ~ sex\"", "sex.values = [F, M, X]", "'sex'")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\"", "age.unit = months", "'age'")]
+    [TestCase($"{Logistic}, formula = \"sick ~ smokes\"", "smokes { type = number, minimum = 0, maximum = 9 }",
+        "'smokes'")]
+    [TestCase("target = sick, inputs = [age]", "age.unit = months", "'age'")]
+    [TestCase("target = sick, inputs = [smokes]", "smokes { type = number, minimum = 0, maximum = 9 }", "'smokes'")]
+    [TestCase("model.kind = linear-regression, target = age, inputs = [sex]", "age.unit = months", "'age'")]
+    public void A_dictionary_that_gives_a_column_another_meaning_is_refused(string keys, string change, string column)
+    {
+        Run("fit", $"{keys}\n{Dictionary}");
+
+        var refusal = Assert.ThrowsAsync<FaultException>(
+            () => ValidateWithAsync($"{Dictionary}\ndictionary {{ {change} }}"))!;
+
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(FaultNumber.DeclarationDiffers));
+        Assert.That(refusal.Message, Does.Contain(column));
+    }
+
+    [Test]
+    public async Task A_level_beyond_the_range_of_the_regression_does_not_pass_for_the_reference()
+    {
+        var fitted = Run("fit", $"{Logistic}, formula = \"sick ~ factor(grade)\"");
+
+        var tested = await ValidateWithAsync(
+            $"{Dictionary}\ndictionary.grade {{ type = number, minimum = 0, maximum = 9, step = 1 }}",
+            "SELECT * REPLACE (if(row_number() OVER () <= 20, 9, grade) AS grade) FROM 'ward.csv'");
+
+        Assert.That(tested.Patients!.Used, Is.EqualTo(fitted.Patients!.Used - 20));
+    }
+
+    private Task<JobResult> ValidateAsync() => ValidateWithAsync("");
+
+    private Task<JobResult> ValidateWithAsync(string keys, string query = "SELECT * FROM 'ward.csv'") => Paper.RunAsync(
+        $"analysis = validate, model.from = \"{_folder.FullName.Replace('\\', '/')}/fit\"\n{keys}", query);
 
     private JobResult Run(string name, string keys)
     {

@@ -135,7 +135,7 @@ public sealed class PaperRulesTests
         "no finite estimate exists for 'I(sick * smokes)'.")]
     [TestCase($"{Cox}, formula = \"Surv(days - 1, died) ~ age\"", "were not tested")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(age * visits^4)\", "
-        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "no estimate of their own")]
+        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "no figures of single hospitals")]
     public async Task A_doubtful_result_says_why(string keys, string warning)
     {
         var result = await Paper.RunAsync(keys, "SELECT *, person AS patient FROM 'ward.csv'");
@@ -170,26 +170,43 @@ public sealed class PaperRulesTests
         Assert.That(result.FindTable("log-rank")!.Rows.Select(row => row.Values[1]), Is.All.NaN);
     }
 
-    [Test]
-    public async Task A_hospital_with_a_small_group_publishes_no_estimate_of_its_own()
+    // At hospital d, so many patients with and without the outcome have the drug. Elsewhere, ten of each have it.
+    [TestCase($"{Logistic}, formula = \"sick ~ drug\"", 1, 0)]
+    [TestCase($"{Logistic}, formula = \"sick ~ drug\"", 2, 19)]
+    [TestCase($"{Logistic}, formula = \"sick ~ drug + age\"", 8, 0)]
+    [TestCase($"{Logistic}, formula = \"sick ~ drug + age\"", 0, 0)]
+    [TestCase($"{Logistic}, formula = \"sick ~ drug\", firth = on", 10, 4)]
+    [TestCase($"{Cox}, formula = \"Surv(days, sick) ~ drug\"", 2, 19)]
+    [TestCase("analysis = regression, family = gaussian, formula = \"sick ~ drug\"", 2, 19)]
+    [TestCase("analysis = regression, family = poisson, formula = \"I(sick * 3) ~ drug\"", 2, 19)]
+    public async Task If_one_hospital_withholds_its_figures_then_no_hospital_sends_any(string keys, int sick, int well)
     {
-        const string Query = "SELECT *, row_number() OVER (PARTITION BY hospital, sick) <= if(hospital = 'd', 2, 10) "
-            + "AS drug FROM 'ward.csv'";
+        var result = await Paper.RunAsync($"{keys}, by-hospital = on", GiveDrug(sick, well));
 
-        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug + age\", by-hospital = on", Query);
+        Assert.That(result.Steps[^1].Name, Is.EqualTo("withhold"));
+        Assert.That(result.Tables.Select(table => table.Name), Has.None.AnyOf("by-hospital", "heterogeneity"));
+        Assert.That(string.Join('\n', result.Warnings), Does.Contain("no figures of single hospitals"));
+    }
 
-        var published = result.FindTable("by-hospital")!.Rows.Where(row => row.Values.Any(double.IsFinite));
-        Assert.That(published.Select(row => row.Labels[1]).Distinct(), Is.EqualTo(["a", "b", "c"]));
+    [Test]
+    public async Task Without_a_small_cell_each_hospital_publishes_three_significant_digits()
+    {
+        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug\", by-hospital = on", GiveDrug(5, 5));
+
+        var rows = result.FindTable("by-hospital")!.Rows;
+        Assert.That(rows.Select(row => row.Labels[1]), Is.EqualTo(["a", "b", "c", "d"]));
+        foreach (var value in rows.SelectMany(row => row.Values))
+            Assert.That(value, Is.EqualTo(SharedFolder.Number(FormattableString.Invariant($"{value:G3}"))));
     }
 
     [Test]
     public async Task A_hospital_without_the_reference_category_does_not_publish_another_comparison_under_its_name()
     {
-        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ arm + age\", by-hospital = on",
+        var result = await Paper.RunAsync(
+            $"{Logistic}, formula = \"sick ~ arm + age\", by-hospital = on, minimum-count = 1",
             "SELECT * FROM 'ward.csv' WHERE hospital <> 'a' OR arm <> 'A'");
 
-        var own = result.FindTable("by-hospital")!.Rows.Where(row => row.Labels[1] == "a" && row.Values[1] > 0);
-        Assert.That(own.Select(row => row.Labels[0]), Is.EqualTo(["age"]));
+        Assert.That(result.FindTable("by-hospital"), Is.Null);
     }
 
     [Test]
@@ -241,7 +258,8 @@ public sealed class PaperRulesTests
         Assert.That(numbers["patients/x//median/all"], Is.EqualTo((ages[299] + ages[300]) / 2).Within(error));
     }
 
-    [TestCase($"{Logistic}, formula = \"sick ~ I(age < 70) + arm\", by-hospital = on, leave-one-hospital-out = on", 6)]
+    [TestCase($"{Logistic}, formula = \"sick ~ I(age < 70) + arm\", by-hospital = on, leave-one-hospital-out = on, "
+        + "minimum-count = 1", 6)]
     [TestCase("analysis = survival, formula = \"Surv(days, cause) ~ I(age < 70)\", times = [50, 100, 200]", 1)]
     [TestCase("analysis = validate, target = sick, prediction = \"age / 150\"", 3)]
     public async Task Each_figure_is_a_valid_file_of_SVG_and_the_report_has_the_methods(string keys, int figures)
@@ -254,4 +272,7 @@ public sealed class PaperRulesTests
         Assert.That(string.Concat(files), Does.Not.Contain("NaN"));
         Assert.That(Pages.Render(result), Does.Contain("We analysed 600 patients of 4 hospitals."));
     }
+
+    private static string GiveDrug(int sick, int well) => "SELECT *, row_number() OVER (PARTITION BY hospital, sick) "
+        + $"<= if(hospital = 'd', if(sick = 1, {sick}, {well}), 10) AS drug FROM 'ward.csv'";
 }

@@ -16,7 +16,7 @@ namespace FedActors.TestKit;
 /// <summary>A made-up run that resembles the breast-tumour job, for tests of the output that users see.</summary>
 internal static class MadeUpRun
 {
-    public const string ModelSha256 = "00ff000000000000000000000000000000000000000000000000000000000000";
+    public const string WeightsSha256 = "00ff000000000000000000000000000000000000000000000000000000000000";
 
     public static ImmutableArray<string> Hospitals { get; } = ["amsterdam", "berlin", "madrid", "milan", "paris"];
 
@@ -42,7 +42,7 @@ internal static class MadeUpRun
         PrivacySummary.None(Hospitals),
         new TrafficSummary(123_456, 654_321),
         new ParticipationSummary(5, 3, 3),
-        ModelSha256,
+        WeightsSha256,
         new TestSummary(369, 122),
         101.5,
         ModelRound: 60, StoppedEarly: false,
@@ -76,7 +76,7 @@ internal static class MadeUpRun
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })
             .In(new ModelPlan(ModelKind.LogisticRegression, [])),
         GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]),
-        ModelSha256)
+        WeightsSha256)
     {
         Threshold = 0.45,
     };
@@ -87,7 +87,8 @@ internal static class MadeUpRun
     public static JobResult Result { get; } = TestModel() with
     {
         Hospitals = Hospitals,
-        ModelSha256 = ModelSha256,
+        ModelSha256 = WeightsSha256,
+        WeightsSha256 = WeightsSha256,
         SecureAggregation = Summary.SecureAggregation,
         Training = new TrainingSummary("fedavg", 60, 1, 1),
         Evaluation = new TestedPatients(HeldOut: true, 369),
@@ -136,7 +137,7 @@ internal static class MadeUpRun
             round, 1, [.. Hospitals.Where(hospital => dropped.All(one => one.Hospital != hospital))], dropped,
             0.1 + 0.5 * Math.Exp(-round / 9.0),
             evaluated ? 0.9918 - 0.02 * Math.Exp(-round / 12.0) : double.NaN,
-            1240, 2480, 41.5, ModelSha256, 0, evaluated ? 0.12 + 0.5 * Math.Exp(-round / 9.0) : double.NaN);
+            1240, 2480, 41.5, WeightsSha256, 0, evaluated ? 0.12 + 0.5 * Math.Exp(-round / 9.0) : double.NaN);
     }
 
     /// <summary>Metrics for 122 tumours and 247 harmless biopsies.</summary>

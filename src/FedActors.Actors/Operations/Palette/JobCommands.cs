@@ -121,7 +121,7 @@ public static class JobCommands
         var document = Document(job, reason);
         document["committedRounds"] = records.Committed.Length;
         document["failedAttempts"] = records.Failures.Length;
-        document["modelSha256"] = records.Committed.IsEmpty ? null : records.Committed[^1].Model.ToString();
+        document["weightsSha256"] = records.Committed.IsEmpty ? null : records.Committed[^1].Model.ToString();
         var lines = new List<string>
         {
             $"Job {job.Job.Name}: {Word(job.Stage)}",

@@ -44,7 +44,7 @@ public static class JobResults
         var job = await hub.JobAsync(name, cancel);
         name = job.Job.Name;
         var result = await DescribeForExportAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel);
-        if (result is { Model: null, ModelSha256: null })
+        if (result is { Model: null, WeightsSha256: null })
             throw new FaultException(new Fault(FaultNumber.NothingCommitted, $"Job '{name}' trains no model.", name,
                 "'job export' gives its result."));
         var model = await hub.ModelAsync(job, cancel);
@@ -53,7 +53,7 @@ public static class JobResults
         {
             var rounds = (await hub.RecordsAsync(name, cancel)).Committed;
             var round = rounds.Last(record => record.Iteration > 0 && record.Model == model.Hash);
-            result = WarnNotDone(result, job, round);
+            result = WarnNotDone(result with { Plan = job.Job.Prepare(job.Plan!) }, job, round).WithWeights(model);
         }
         return new ExportedModel(result, job.Job.Prepare(job.Plan!).Model.Layout, model);
     }
@@ -73,7 +73,7 @@ public static class JobResults
     }
 
     private static JobResult WarnNotDone(JobResult result, Scheduling.JobView job, RoundRecord round) =>
-        (result with { ModelSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
+        (result with { WeightsSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
             $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
                 + $"Stage of the job: {JobCommands.Word(job.Stage)}.");
 

@@ -190,7 +190,7 @@ public static class RoundReport
         ["bytesUp"] = record.BytesUp,
         ["bytesDown"] = record.BytesDown,
         ["durationMs"] = record.Duration.TotalMilliseconds,
-        ["modelSha256"] = record.Model.ToString(),
+        ["weightsSha256"] = record.Model.ToString(),
     };
 
     public static JsonObject Document(FederationEvent.AttemptFailed failure) => new()
