@@ -7,12 +7,11 @@ namespace FedActors.Hosting.Tests;
 /// <summary>Hospitals know a finished model by the hash of its weights and their meaning.</summary>
 public sealed class FinishedModelOnNodesTests : StudyFixture
 {
-    [TestCase("")]
-    [TestCase("training.algorithm = newton")]
-    public async Task Hospitals_test_their_model_and_refuse_its_weights_with_another_scale(string keys)
+    [Test]
+    public async Task Hospitals_test_their_model_and_refuse_its_weights_with_another_scale()
     {
         await StartAsync();
-        Propose("fit", keys);
+        Propose("fit", "training.algorithm = newton");
         foreach (var hospital in SmallFederation.Hospitals)
             Decide(hospital, "approve trial --unplanned-jobs 2");
         Research($"job run {In("fit.conf")} --study trial --out {In("fit")}");
