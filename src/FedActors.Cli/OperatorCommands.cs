@@ -5,7 +5,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Simulation.Results;
 using static FedActors.Cli.CommandOptions;

@@ -78,7 +78,8 @@ public sealed class StudyTests
         string option, string value, string first, string second)
     {
         Rows(option, value);
-        Assert.That((string?)Summary(first)["weightsSha256"], Is.Not.EqualTo((string?)Summary(second)["weightsSha256"]));
+        Assert.That((string?)Summary(first)["weightsSha256"],
+            Is.Not.EqualTo((string?)Summary(second)["weightsSha256"]));
     }
 
     [Test]

@@ -102,7 +102,8 @@ public sealed class BadInputTests
         foreach (var (path, text) in files)
             File.WriteAllText(path, text);
         var again = await Run("out");
-        Assert.That((again.AlreadyFinished, again.Summary.WeightsSha256), Is.EqualTo((true, good.Summary.WeightsSha256)));
+        Assert.That((again.AlreadyFinished, again.Summary.WeightsSha256),
+            Is.EqualTo((true, good.Summary.WeightsSha256)));
     }
 
     private Task<RunOutcome> Run(string name, params string[] settings) => SimulationRun.RunAsync(

@@ -5,7 +5,6 @@ using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Consoles;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Reports.Consoles;
 using Microsoft.AspNetCore.Builder;

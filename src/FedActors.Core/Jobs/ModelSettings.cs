@@ -60,7 +60,8 @@ public static class ModelSettings
         return model;
     }
 
-    /// <summary>Reads <see cref="Describe(JobPlan)"/>. The caller applies the model's <see cref="Preparation"/>.</summary>
+    /// <summary>Reads <see cref="Describe(JobPlan)"/>. The caller applies the model's <see cref="Preparation"/>.
+    /// </summary>
     /// <exception cref="JsonException">A setting has the wrong type. Other damage gives other exceptions.</exception>
     public static ModelPlan Read(JsonNode description)
     {
