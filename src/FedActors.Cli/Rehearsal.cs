@@ -174,6 +174,7 @@ internal sealed class Rehearsal : IAsyncDisposable
             [.. nodes])
         {
             Tested = single?.Metrics is null ? null : RoundReport.Evaluation(single),
+            ModelSha256 = single?.ModelSha256,
         };
     }
 

@@ -19,5 +19,8 @@ internal sealed record RehearsalResult(
     /// <summary>How the final model did in the hospitals' test, in one sentence; null if they did not test it.</summary>
     public string? Tested { get; init; }
 
+    /// <summary>As in <c>result.json</c>; null for a statistics job.</summary>
+    public string? ModelSha256 { get; init; }
+
     public sealed record Process(string Name, int Pid, string Log);
 }

@@ -18,15 +18,13 @@ internal static class ResultCommands
             "The federation's fingerprint. Take it from the federation's office, not from the folder.");
         var missingSigners = Switch(VerifiedResult.AcceptMissingSigners,
             "Accepts a result that some of its hospitals have not signed. One of them may have computed another.");
-        var otherFiles = Switch(VerifiedResult.AcceptOtherFiles,
-            "Accepts further files in the folder. No signature covers them.");
         var command = new CommandWithExample(
             "verify",
             "Shows who asked for a result, and which hospitals computed it. Needs no network. Exit code 6: a file was "
-                + "changed or added, or not all hospitals of the result confirm it.",
+                + "changed, or not all hospitals of the result confirm it.",
             "fedactors result verify out/heparin --fingerprint $FINGERPRINT")
         {
-            folder, fingerprint, missingSigners, otherFiles,
+            folder, fingerprint, missingSigners,
         };
         command.SetAction(parsed =>
         {
@@ -35,8 +33,6 @@ internal static class ResultCommands
             var verified = VerifiedResult.Check(path, federation);
             if (!parsed.GetValue(missingSigners))
                 verified.RequireAllSigners(path);
-            if (!parsed.GetValue(otherFiles))
-                verified.RequireNoOtherFile(path);
             terminal.Answer(parsed.GetValue(json), verified.ToDocument(), string.Join('\n', verified.Describe()));
         });
         return command;

@@ -14,7 +14,6 @@ namespace FedActors.Cli;
 internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
 {
     public const string AcceptMissingSigners = "--accept-missing-signers";
-    public const string AcceptOtherFiles = "--accept-other-files";
 
     private ResultEvidence Evidence => Signatures.Evidence;
 
@@ -59,18 +58,6 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
                 PeerText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."), path,
                 "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
                     + $"add {AcceptMissingSigners}."));
-    }
-
-    /// <summary>A reader could take a further file for a part of the result. Subfolders and hidden files are only
-    /// named: a rehearsal and some file managers write them.</summary>
-    /// <exception cref="FaultException">FA-8212: the folder holds a file that no export writes.</exception>
-    public void RequireNoOtherFile(string path)
-    {
-        var visible = Files.Others.Where(name => !name.StartsWith('.'));
-        if (visible.FirstOrDefault(name => File.Exists(Path.Combine(path, name))) is { } other)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.ResultChanged,
-                PeerText.Safe($"No signature covers the file '{other}'."), path,
-                $"Move the file out of the folder, or add {AcceptOtherFiles}."));
     }
 
     public object ToDocument() => new

@@ -64,6 +64,7 @@ internal static class RunMetrics
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
         {
             Patients = PatientsOf(job, file.Preparation),
+            ModelSha256 = model.Result.ModelSha256!,
             Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
                 ? AtSpecificity(trial.All, plan.Evaluation.Specificity)

@@ -38,8 +38,8 @@ public sealed class ResultCommandsTests
         Export(_office, ResultVerdict.Computed, ResultVerdict.MissedLastSum);
         File.WriteAllText(Path.Combine(_folder, "mine.csv"), "");
 
-        var (exit, output, error) = Verify(_office, AcceptMissing, "--accept-other-files");
-        var document = JsonNode.Parse(Verify(_office, AcceptMissing, "--accept-other-files", "--json").Output)!;
+        var (exit, output, error) = Verify(_office, AcceptMissing);
+        var document = JsonNode.Parse(Verify(_office, AcceptMissing, "--json").Output)!;
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(_notes,
@@ -163,13 +163,13 @@ public sealed class ResultCommandsTests
     }
 
     [Test]
-    public void A_report_under_another_name_fails()
+    public void A_report_under_another_name_is_named_as_not_covered()
     {
         ExportSignedByAll();
 
         File.Move(Path.Combine(_folder, "report.html"), Path.Combine(_folder, "report.htm"));
 
-        AssertFails(Verify(_office), "FA-8212", "'report.htm'");
+        Assert.That(Verify(_office).Output, Does.Match("Absent +report.html").And.Match("Not covered +report.htm"));
     }
 
     [Test]

@@ -43,7 +43,7 @@ public sealed class ResultFolderTests
             "ensemble", "secureAggregation", "privacy", "traffic", "participation", "weightsSha256", "test",
             "peakMemoryMb",
             "modelRound", "stoppedEarly", "byHospitals", "patients", "threshold", "atSpecificity",
-            "warnings", "setupSha256", "planSha256", "testSha256",
+            "warnings", "modelSha256", "setupSha256", "planSha256", "testSha256",
         ]));
         Assert.That((string?)summary["schema"], Is.EqualTo("fedactors.summary/2"));
         Assert.That(summary["patients"]!.ToJsonString(), Is.EqualTo("""

@@ -69,6 +69,9 @@ public sealed record RunSummary(
     /// <summary>What a reader must know before using these numbers, one sentence each.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <summary>As in <c>result.json</c>: it also covers the model's inputs and its target.</summary>
+    public string ModelSha256 { get; init; } = "";
+
     /// <summary>A hash of the hospitals' patients and of the settings that decide each round.</summary>
     public string SetupSha256 { get; init; } = "";
 
