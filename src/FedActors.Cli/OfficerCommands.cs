@@ -29,11 +29,13 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             "--job", "NAME", "Approve this job: one that is not planned, or any after a restore.");
         var unplanned = Optional<int?>("--unplanned-jobs", "N",
             "Let this many unplanned jobs without noise run without asking you. Default: none.");
+        var keys = Optional<string?>(
+            "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' gives the code.");
         var command = new CommandWithExample("approve",
             "At a hospital: approves a study, and takes its snapshot of the patients. Read 'study show' first.",
             "fedactors study approve heparin --config node.conf")
         {
-            _study, _config, _officer, job, unplanned, _accept,
+            _study, _config, _officer, job, unplanned, keys, _accept,
         };
         command.SetAction(parsed =>
         {
@@ -42,9 +44,12 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 throw new FaultException(new Fault(FaultNumber.Usage, "--unplanned-jobs cannot be used like this.",
                     "command line", "Give a number from 0 on, and no --job."));
             if (parsed.GetValue(job) is { } name)
+            {
                 DecideJob(parsed, name, isApproved: true, reason: "");
-            else
-                Report(parsed, Open(parsed).Approve(parsed.GetValue(_study)!, allowed, parsed.GetValue(_accept)));
+                return;
+            }
+            var officer = Open(parsed, parsed.GetValue(keys));
+            Report(parsed, officer.Approve(parsed.GetValue(_study)!, allowed, parsed.GetValue(_accept)));
         });
         return command;
     }
@@ -190,7 +195,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var text = review.Candidate is { } taken
             ? $"Study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. Its snapshot has {approval.Patients:#,0} "
                 + $"patients. Opted out: {taken.OptedOut:#,0}."
-            : $"Study {name} was already approved, and keeps its snapshot. "
+            : $"Study {name} is approved, and keeps its snapshot. "
                 + $"Unplanned jobs allowed: {approval.UnplannedJobs}.";
         var document = new
         {
@@ -216,10 +221,11 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private static List<string> ListWaiting(StudyReview review) =>
         [.. review.Waiting.Select(job => review.Read(job).Plan.ShortName)];
 
-    private DataOfficer Open(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
+    private DataOfficer Open(ParseResult parsed, string? seenKeys = null) =>
+        Open(parsed.GetValue(_config)!, RequireText(parsed, _officer), seenKeys);
 
-    private DataOfficer Open(string config, string officer) =>
-        new(NodeFile.Read(config), officer, terminal.Clock) { Log = text => terminal.Notes([text]) };
+    private DataOfficer Open(string config, string officer, string? seenKeys = null) =>
+        new(NodeFile.Read(config), officer, terminal.Clock) { Log = text => terminal.Notes([text]), SeenKeys = seenKeys };
 
     private static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(

@@ -48,14 +48,14 @@ internal static class OperatorClient
         }
     }
 
-    /// <summary>Stores the weights that a job will start from at a hub.</summary>
+    /// <summary>Uploads the weights that a submitted job waits for.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
     public static async Task SendWeightsAsync(
-        HubEndpoint node, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
+        HubEndpoint node, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
     {
         using var http = node.CreateClient();
         using var content = new Upload(weights.ParameterBytes(), progress);
-        var address = new Uri(node.Address, $"weights/{weights.Hash}");
+        var address = new Uri(node.Address, $"weights/{Uri.EscapeDataString(job)}");
         using var response = await ReachAsync(node, () => WhileAliveAsync(
             http.PutAsync(address, content, cancel), node, isChange: false, cancel));
         await ThrowIfFailedAsync(node, response, cancel);

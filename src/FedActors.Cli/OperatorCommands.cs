@@ -62,10 +62,15 @@ internal static class OperatorCommands
 
     /// <summary>Runs a command at a hub and returns its only answer.</summary>
     public static async Task<JsonNode> AnswerAsync(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel) =>
+        (await ReplyAsync(node, request, cancel)).Document;
+
+    /// <summary>As <see cref="AnswerAsync"/>, with the text for people.</summary>
+    public static async Task<OperatorReply> ReplyAsync(
         HubEndpoint node, OperatorRequest request, CancellationToken cancel)
     {
         await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
-            return reply.Document;
+            return reply;
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }
 

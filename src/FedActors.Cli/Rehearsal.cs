@@ -95,7 +95,7 @@ internal sealed class Rehearsal : IAsyncDisposable
             var researcher = new Researcher(hub, _terminal);
             await ProposeAsync(hub, researcher, cancel);
             await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancel)));
-            await SubmitJobsAsync(hub, researcher, cancel);
+            await SubmitJobsAsync(researcher, cancel);
         }
     }
 
@@ -183,13 +183,13 @@ internal sealed class Rehearsal : IAsyncDisposable
     private string LocateJobFile(RehearsedJob job) => _federation.PathOf(Hub, _study.NameFile(job));
 
     // A second submission of the same job changes nothing.
-    private async Task<List<string>> SubmitJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    private async Task<List<string>> SubmitJobsAsync(Researcher researcher, CancellationToken cancel)
     {
         var names = new List<string>();
         foreach (var job in _study.Jobs)
         {
-            var request = await researcher.SignJobAsync(_study.Name, LocateJobFile(job), text: null, cancel);
-            names.Add($"{(await OperatorCommands.AnswerAsync(hub, request, cancel))["job"]}");
+            var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), text: null, cancel);
+            names.Add($"{reply.Document["job"]}");
         }
         return names;
     }
@@ -197,7 +197,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     private async Task<List<JobResult>> RunJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
     {
         var results = new List<JobResult>();
-        foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(hub, researcher, cancel)))
+        foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancel)))
         {
             await WatchAsync(hub, name, cancel);
             var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Plan.Name) : _folder;

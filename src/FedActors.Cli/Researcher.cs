@@ -32,32 +32,37 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
     }
 
     /// <summary>
-    /// Signs a job for a study. If the job starts from weights of this machine, the hub gets them now.
+    /// Signs a job for a study, and submits it. If the job starts from weights of this machine, they follow it.
     /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
     /// <param name="text">Null for the text of that file.</param>
-    public async Task<OperatorRequest.SubmitJob> SignJobAsync(
-        string study, string path, string? text, CancellationToken cancel)
+    public async Task<OperatorReply> SubmitAsync(string study, string path, string? text, CancellationToken cancel)
     {
         var signedStudy = await FetchStudyAsync(study, cancel);
         text ??= JobSubmission.ReadText(path);
         if (JobFile.Of(text, path, []).QueryNotice is { } notice)
             terminal.Notes([notice]);
         var submission = JobSubmission.Of(text, path, ProgramFiles.DigestOf).Reading(signedStudy.Plan.Dataset, path);
+        var job = SignedJob.Sign(signedStudy.Hash, submission.Text, _person.Name, _person.SiteKey);
+        var request = new OperatorRequest.SubmitJob(
+            JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null);
+        var reply = await OperatorCommands.ReplyAsync(hub, request, cancel);
+        if (submission.Start is not { } start || (bool?)reply.Document["awaitsWeights"] != true)
+            return reply;
         var progress = new TransferProgress(
             "Uploading the start weights", terminal.ProgressText.WriteLine, terminal.Clock);
-        if (submission.Start is { } start)
-            await OperatorClient.SendWeightsAsync(hub, start, progress, cancel);
-        var job = SignedJob.Sign(signedStudy.Hash, submission.Text, _person.Name, _person.SiteKey);
-        return new OperatorRequest.SubmitJob(JsonSerializer.Serialize(job, StudyJson.Options), path);
+        await OperatorClient.SendWeightsAsync(hub, $"{reply.Document["job"]}", start, progress, cancel);
+        reply.Document.AsObject().Remove("awaitsWeights");
+        return reply;
     }
 
     /// <summary>Submits a job, and shows its progress until it is done.</summary>
     /// <returns>The job's name at the hub.</returns>
     /// <exception cref="FaultException">FA-4003: the job has failed or was aborted.</exception>
-    public async Task<string> RunAsync(OperatorRequest.SubmitJob request, CancellationToken cancel)
+    /// <inheritdoc cref="SubmitAsync" path="/param"/>
+    public async Task<string> RunAsync(string study, string path, string? text, CancellationToken cancel)
     {
-        var submitted = await OperatorCommands.AnswerAsync(hub, request, cancel);
+        var submitted = (await SubmitAsync(study, path, text, cancel)).Document;
         var job = $"{submitted["job"]}";
         terminal.ProgressText.WriteLine((bool?)submitted["new"] == true
             ? $"Job {job} is submitted."

@@ -40,9 +40,9 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var request = await new Researcher(endpoint, terminal)
-                .SignJobAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
-            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
+            var reply = await new Researcher(endpoint, terminal)
+                .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
+            terminal.Answer(parsed.GetValue(json), reply.Document, reply.Text);
         });
         return command;
     }
@@ -61,9 +61,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             new ResultFolder(folder).ProtectSimulation();
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             var researcher = new Researcher(endpoint, terminal);
-            var request = await researcher.SignJobAsync(
-                parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
-            var job = await researcher.RunAsync(request, cancel);
+            var job = await researcher.RunAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
             return await OperatorCommands.ExportAsync(endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
         });
         return command;

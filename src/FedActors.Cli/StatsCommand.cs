@@ -83,7 +83,7 @@ internal static class StatsCommand
             text = JobFile.Of(JobSubmission.IncludeDictionary(text, file), file, changes).WriteForHub();
         }
         var researcher = new Researcher(node, terminal);
-        var name = await researcher.RunAsync(await researcher.SignJobAsync(study, file, text, cancel), cancel);
+        var name = await researcher.RunAsync(study, file, text, cancel);
         var answer = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ExportJob(name), cancel);
         var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
         // A job for a federation may have no data section. Its faults do not matter here.

@@ -113,6 +113,9 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         if (!Signed.Any(HasComputed))
             yield return "The sums were plain, so only the hub computed the figures.";
         yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
+        foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
+            yield return $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office "
+                + "vouches for the new key. Ask this hospital whether it has signed.";
     }
 
     // Null if this version cannot read the job.

@@ -199,6 +199,18 @@ public sealed class ResultCommandsTests
         File.WriteAllText(path, file.ToJsonString());
     }
 
+    [Test]
+    public void A_signer_whose_key_the_office_has_replaced_is_named()
+    {
+        using var office = new Office("berlin", "milan", "paris");
+        office.ReplaceKey("milan", "milan");
+        office.Local.Publish("milan", LocalFederation.Hub);
+
+        Export(office, ResultVerdict.Computed, ResultVerdict.Computed, ResultVerdict.Computed);
+
+        Assert.That(Verify(office).Output, Does.Contain("replaced the key of milan").And.Not.Contain("key of paris"));
+    }
+
     private static void AssertFails((int ExitCode, string Output, string Error) run, params string[] texts)
     {
         Assert.That(run.ExitCode, Is.EqualTo(6), run.Error);

@@ -88,8 +88,10 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         return job;
     }
 
-    private static OperatorHub AsResearcher(Node hub) =>
-        hub.Operators! with { Caller = new Caller(LocalFederation.Researcher, Role.Researcher) };
+    private static OperatorHub AsResearcher(Node hub) => hub.Operators! with
+    {
+        Caller = Caller.From(hub.Operators.Identity!.Roster.FindPerson(LocalFederation.Researcher)!),
+    };
 
     private static async Task<TrainedModel> ExportAsync(Node hub)
     {

@@ -1,12 +1,16 @@
 using System.Net;
+using System.Net.Http.Json;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Operations.Palette;
+using FedActors.Actors.Storage;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Hosting.Tests;
@@ -56,14 +60,104 @@ public sealed class PeopleTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_researchers_weights_may_be_long_and_must_match_their_hash()
+    public async Task The_hub_keeps_weights_only_for_a_submitted_job_that_names_their_hash_and_size()
     {
+        // Longer than the body of any other command.
+        var weights = new byte[5 << 20];
         await _federation.StartHub("");
+        await _federation.Study.ProposeAsync();
         using var researcher = ConnectAs("researcher-1");
+        Assert.That(await UploadAsync($"{Digest.Of(weights)}", weights), Is.EqualTo("FA-7093"));
 
-        using var answer = await researcher.PutAsync("weights/00", new StringContent(new string(' ', 5 << 20)));
+        var job = _federation.Study.SignJob(_federation.WriteJob("own", $$"""
+            model {
+              kind = external, trainer = own, sha256 = "{{Digest.Of([])}}", numbers = float32
+              start = "{{Digest.Of(weights)}}", tensors = ["w {{weights.Length / 4}}"]
+            }
+            """)).Job;
+        var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(job, StudyJson.Options), "job", true);
+        using var submitted = await researcher.PostAsJsonAsync("fed/job/submit", request);
 
-        Assert.That(await answer.Content.ReadAsStringAsync(), Does.Contain("do not have the SHA-256"));
+        Assert.That(await submitted.Content.ReadAsStringAsync(), Does.Contain("awaitsWeights"));
+        Assert.That(await UploadAsync("own", [.. weights, 0]), Is.EqualTo("FA-8129"));
+        Assert.That(await UploadAsync("own", [1, .. weights[1..]]), Is.EqualTo("FA-8129"));
+        Assert.That(CountStoredBytes(), Is.Zero);
+        Assert.That(await UploadAsync("own", weights), Is.Empty);
+        Assert.That(CountStoredBytes(), Is.EqualTo(weights.Length));
+        Assert.That(await UploadAsync("own", weights), Is.EqualTo("FA-8129"));
+        Assert.That(Run(Office.Researcher, "job abort own"), Is.EqualTo("0"));
+        Assert.That(CountStoredBytes, Is.Zero.After(60_000, 50));
+
+        // Returns the number of the refusal.
+        async Task<string> UploadAsync(string name, byte[] bytes)
+        {
+            using var answer = await researcher.PutAsync($"weights/{name}", new ByteArrayContent(bytes));
+            return FindFault(await answer.Content.ReadAsStringAsync());
+        }
+
+        long CountStoredBytes()
+        {
+            var file = Office.PathOf("hub", "state", "state.db");
+            using var database = new SqliteConnection($"Data Source={file};Mode=ReadOnly;Pooling=False");
+            database.Open();
+            using var query = database.CreateCommand();
+            query.CommandText = "SELECT coalesce(sum(length(bytes)), 0) FROM blobs";
+            return (long)query.ExecuteScalar()!;
+        }
+    }
+
+    [Test]
+    public void Each_command_has_exactly_the_roles_that_the_audit_has_checked()
+    {
+        var commands = OperatorPalette.All.GroupBy(
+            command => string.Join('+', command.Roles.Order().Select(Names.Of)),
+            command => $"{command.Group} {command.Name}");
+
+        Assert.That(commands.Select(same => $"{same.Key}: {string.Join(", ", same)}"), Is.EquivalentTo((string[])
+        [
+            "researcher: study propose, job submit, job export",
+            "researcher+operator: datasets list, datasets show, job show, job watch, job abort, rounds watch, "
+                + "rounds show, rounds explain",
+            "researcher+operator+auditor: study list, study show, job list, rounds list, rounds grid, hospitals list, "
+                + "members list",
+            "operator: job pause, job resume, hospitals show, hospitals suspend, hospitals resume, cluster show, "
+                + "privacy status, members pull, members push",
+            "operator+auditor: audit verify",
+            "auditor: audit list",
+        ]));
+    }
+
+    [Test]
+    public async Task Each_route_refuses_exactly_the_roles_that_its_command_does_not_name()
+    {
+        Role[] roles = [Role.Researcher, Role.Operator, Role.Auditor];
+        foreach (var role in roles)
+            Office.Enrol(role, Names.Of(role));
+        await _federation.StartHub("");
+
+        foreach (var role in roles)
+        {
+            using var person = ConnectAs(Names.Of(role));
+            foreach (var command in OperatorPalette.All)
+            {
+                var fault = await CallAsync(person, command);
+                Assert.That(fault == "FA-7206", Is.EqualTo(!command.Roles.Contains(role)), $"{role} {command.Path}");
+            }
+            foreach (var answer in await Task.WhenAll(person.GetAsync("models/1"), person.PutAsync("weights/1", null)))
+                Assert.That(FindFault(await answer.Content.ReadAsStringAsync()),
+                    Is.EqualTo(role == Role.Researcher ? "FA-7093" : "FA-7206"));
+        }
+
+        static async Task<string> CallAsync(HttpClient person, OperatorCommand command)
+        {
+            var required = command.RequestType.GetConstructors()[0].GetParameters().Where(one => !one.IsOptional);
+            var arguments = required.ToDictionary(one => one.Name!.ToLowerInvariant(), _ => "1");
+            var query = string.Join('&', arguments.Select(pair => $"{pair.Key}={pair.Value}"));
+            using var answer = command.IsChange
+                ? await person.PostAsJsonAsync(command.Path, arguments)
+                : await person.GetAsync($"{command.Path}?{query}");
+            return FindFault(await answer.Content.ReadAsStringAsync());
+        }
     }
 
     [Test]
@@ -195,8 +289,14 @@ public sealed class PeopleTests : IAsyncDisposable
     private static string Run(string identity, string command)
     {
         var (exit, _, error) = Fedactors.RunHere([.. command.Split(' '), "--identity", identity]);
-        var at = error.IndexOf("FA-", StringComparison.Ordinal);
-        return at < 0 ? $"{exit}" : $"{exit} {error.Substring(at, 7)}";
+        return $"{exit} {FindFault(error)}".TrimEnd();
+    }
+
+    // Empty if the text names no fault.
+    private static string FindFault(string text)
+    {
+        var at = text.IndexOf("FA-", StringComparison.Ordinal);
+        return at < 0 ? "" : text.Substring(at, 7);
     }
 
     private static JsonNode Done(params string[] arguments)

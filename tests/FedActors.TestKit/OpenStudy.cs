@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Site;
 using FedActors.Actors.Storage;
@@ -51,23 +53,31 @@ public sealed class OpenStudy(
         var book = new StudyBookFile(node.Data);
         if (book.Read().FindStudy(name) is { Decisions.IsEmpty: false })
             return;
-        book.Write(known =>
-            known.FindStudy(name) is null ? new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) : null);
-        new DataOfficer(node, "officer", TimeProvider.System).Approve(name, UnplannedJobs, acceptsDifference: true);
+        var received = new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) { Keys = ListKeys() };
+        book.Write(known => known.FindStudy(name) is null ? received : null);
+        ApproveAgain(nodeFile);
+    }
+
+    /// <summary>Approves the study for the keys in the hospital's members file.</summary>
+    public void ApproveAgain(string nodeFile)
+    {
+        var node = NodeFile.Read(nodeFile);
+        var keys = new DataOfficer(node, "officer", TimeProvider.System).Glance(name).NewKeysCode;
+        new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }
+            .Approve(name, UnplannedJobs, acceptsDifference: true);
     }
 
     /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
-    public Task ProposeAsync() => SendAsync((_, _) =>
-        Task.FromResult<OperatorRequest>(
-            new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options))));
+    public Task ProposeAsync() => SendAsync((hub, _) => OperatorCommands.AnswerAsync(hub,
+        new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options)), CancellationToken.None));
 
     /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>
     /// <exception cref="FaultException">The hub has refused the job, or the job has failed at once.</exception>
     public async Task SubmitAsync(string jobFile)
     {
         await ProposeAsync();
-        await SendAsync(async (hub, terminal) =>
-            await new Researcher(hub, terminal).SignJobAsync(name, jobFile, text: null, CancellationToken.None));
+        await SendAsync((hub, terminal) =>
+            new Researcher(hub, terminal).SubmitAsync(name, jobFile, text: null, CancellationToken.None));
     }
 
     /// <summary>
@@ -78,6 +88,13 @@ public sealed class OpenStudy(
         using var person = office.Open(LocalFederation.Researcher);
         return new(SignedJob.Sign(Signed.Hash, File.ReadAllText(jobFile), person.Name, person.SiteKey), jobFile);
     }
+
+    // The hospital's own members file may be older than the office's.
+    private ImmutableArray<MemberKey> ListKeys() =>
+    [
+        .. office.Federation.State.List.Members
+            .Select(member => new MemberKey(member.Name, Certificates.ParseKey(member.Key).Hash)),
+    ];
 
     private SignedStudy Sign()
     {
@@ -91,7 +108,7 @@ public sealed class OpenStudy(
     }
 
     // A hub that is starting gives no sign when it is ready. So this asks until it answers.
-    private async Task SendAsync(Func<HubEndpoint, Terminal, Task<OperatorRequest>> prepare)
+    private async Task SendAsync(Func<HubEndpoint, Terminal, Task> send)
     {
         var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
         var terminal = new Terminal(silent, silent, IsLive: false, _ => null, TimeProvider.System);
@@ -102,7 +119,7 @@ public sealed class OpenStudy(
             try
             {
                 using var hub = await HubEndpoint.ConnectAsync(office.Researcher, terminal, CancellationToken.None);
-                await OperatorCommands.AnswerAsync(hub, await prepare(hub, terminal), CancellationToken.None);
+                await send(hub, terminal);
                 return;
             }
             catch (FaultException e)

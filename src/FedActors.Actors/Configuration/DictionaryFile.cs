@@ -57,6 +57,11 @@ public static class DictionaryFile
     private static DataDictionary Read(HoconReader section)
     {
         var names = section.KeysAsWritten;
+        if (NamePattern.FindExcess(names) is { } excess)
+        {
+            section.Report(FaultNumber.ValueOutOfRange, excess, "", "Give the columns shorter names in the query.");
+            return new DataDictionary();
+        }
         if (names.Count == 0)
             section.Report(FaultNumber.MissingKey, "The dictionary declares no column.", "",
                 "Write dictionary { age { type = number, minimum = 0, maximum = 110 } }.");

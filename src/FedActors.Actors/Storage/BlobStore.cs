@@ -31,18 +31,9 @@ public sealed class BlobStore : ReceiveActor
     public BlobStore(StateDatabase database)
     {
         _database = database;
-        Receive<Put>(put => Try(put.Name, isWrite: true, connection =>
-        {
-            using var transaction = connection.BeginTransaction();
-            DeleteUnneeded(connection);
-            // Delete first, so that the new blob can use the space of the old ones.
-            if (put.Models is { } models)
-                AddModel(connection, models, put.Name);
-            Insert(connection, put);
-            transaction.Commit();
-            _unneeded.Clear();
-            return new Stored(put.Name);
-        }));
+        Receive<Put>(put => Store(put.Name, put.Models,
+            new MemoryStream(ImmutableCollectionsMarshal.AsArray(put.Bytes)!, writable: false)));
+        Receive<PutFile>(put => Store(put.Name, put.Models, put.Content));
         Receive<Get>(get => Try(get.Name, isWrite: false, connection =>
             Read(connection, get.Name) is { } bytes && Digest.Of(bytes) == get.Name
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
@@ -71,20 +62,32 @@ public sealed class BlobStore : ReceiveActor
         }
     }
 
-    private static void Insert(DbConnection connection, Put put)
+    private void Store(Digest name, OwnedBlobs? models, Stream content) => Try(name, isWrite: true, connection =>
     {
-        var parts = Math.Max(1, (put.Bytes.Length + PartBytes - 1L) / PartBytes);
+        using var transaction = connection.BeginTransaction();
+        DeleteUnneeded(connection);
+        // Delete first, so that the new blob can use the space of the old ones.
+        if (models is not null)
+            AddModel(connection, models, name);
+        Insert(connection, name, content);
+        transaction.Commit();
+        _unneeded.Clear();
+        return new Stored(name);
+    });
+
+    private static void Insert(DbConnection connection, Digest name, Stream content)
+    {
+        var parts = Math.Max(1, (content.Length + PartBytes - 1) / PartBytes);
         byte[] buffer = [];
         for (var part = 0; part < parts; part++)
         {
-            var rest = put.Bytes.AsSpan()[(part * PartBytes)..];
-            var length = Math.Min(PartBytes, rest.Length);
+            var length = Math.Min(PartBytes, content.Length - content.Position);
             if (buffer.Length != length)
                 buffer = new byte[length];
-            rest[..length].CopyTo(buffer);
+            content.ReadExactly(buffer);
             connection.Execute(
                 "INSERT INTO blobs (sha256, part, bytes) VALUES (@name, @part, @bytes) ON CONFLICT DO NOTHING",
-                ("@name", put.Name), ("@part", part), ("@bytes", buffer));
+                ("@name", name), ("@part", part), ("@bytes", buffer));
         }
     }
 
@@ -171,6 +174,11 @@ public sealed class BlobStore : ReceiveActor
             _storage.Begin(e);
             Sender.Tell(new Failed(name, e.Message));
             FormerLeader.EndsAt(e, Context.System);
+        }
+        // The requester closes its file if it has waited too long.
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            Sender.Tell(new Failed(name, e.Message));
         }
     }
 

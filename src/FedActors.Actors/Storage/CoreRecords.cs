@@ -45,7 +45,7 @@ internal static class CoreRecords
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
-        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll"),
+        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers"),
         Part<StudyProtocol.OfferedDataset>("Name", "Columns"),
 
         Message<SigningProtocol.ResultOffered>("result-offered/1", "Id", "Result", "Model", "Rounds"),

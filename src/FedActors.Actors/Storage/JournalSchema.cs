@@ -20,7 +20,9 @@ internal static class JournalSchema
         Message<FederationEvent.ResultSigned>("result-signed/1", "At", "Evidence"),
 
         Message<SchedulerEvent.StudyProposed>("study-proposed/1", "At", "Study"),
-        Message<SchedulerEvent.JobSubmitted>("job-submitted/1", "At", "Job", "Signed", "GivenStart"),
+        Message<SchedulerEvent.JobSubmitted>("job-submitted/1",
+            "At", "Job", "Signed", "GivenStart", "UploadBytes", "Readers"),
+        Message<SchedulerEvent.ReaderApproved>("reader-approved/1", "At", "Study", "Key"),
         Message<SchedulerEvent.AbortAsked>("abort-asked/1", "At", "Job", "Reason"),
         Message<SchedulerEvent.JobPaused>("job-paused/1", "At", "Job", "Reason"),
         Message<SchedulerEvent.JobResumed>("job-resumed/1", "At", "Job"),
@@ -29,7 +31,8 @@ internal static class JournalSchema
         Message<SchedulerEvent.StartChosen>("start-chosen/1", "At", "Job", "Start"),
         Message<SchedulerEvent.JobPrepared>(
             "job-prepared/1", "At", "Job", "Meaning", "Patients", "DistinctPatients"),
-        Message<SchedulerEvent.JobEnded>("job-ended/1", "At", "Job", "Stage", "Reason", "Number", "Progress", "Result"),
+        Message<SchedulerEvent.JobEnded>("job-ended/1",
+            "At", "Job", "Stage", "Reason", "Number", "Progress", "Result", "Model"),
         Message<SchedulerEvent.LedgersWitnessed>("ledgers-seen/1", "At", "Ledgers"),
         Message<SchedulerEvent.Snapshot>("scheduler-snapshot/1",
             "At", "Jobs", "Suspended", "Ledgers", "LastEnded", "Studies"),
@@ -56,7 +59,7 @@ internal static class JournalSchema
         Part<Core.Studies.ResultClaim>("Study", "Job", "Result", "Model"),
         Part<ScheduledJob>(
             "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "Start", "Prepared", "Result",
-            "GivenStart", "Number", "Progress"),
+            "GivenStart", "Number", "Progress", "UploadBytes", "Readers", "Model", "Repeats"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
         Part<LastMasked>("Training", "Round", "Attempt"),
 

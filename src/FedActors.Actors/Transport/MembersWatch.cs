@@ -83,8 +83,9 @@ public sealed class MembersWatch : ReceiveActor, IWithTimers
         // Also disconnect hospitals with a new key, because they connected with the old one.
         var left = before.Roster.Hospitals.Where(one => !before.Roster.KeyOf(one)!.Equals(now.Roster.KeyOf(one)));
         _listener.Tell(new Changed([.. left]));
-        _log.Info("The node now uses the members file of version {Version}. Joined: {Joined}. Left: {Departed}",
-            now.List.Version, ListMissing(now, before), ListMissing(before, now));
+        _log.Info("The node now uses the members file of version {Version}. Joined: {Joined}. Left: {Departed}. "
+            + "New keys: {Replaced}",
+            now.List.Version, ListMissing(now, before), ListMissing(before, now), ListNewKeys(now, before));
         if (now.Find(_identity.Name, _identity.SiteKey.Public) is null)
             Stop("The office has revoked or replaced this node's key");
         else if (!now.Roster.Coordinator.Equals(before.Roster.Coordinator) && HubCluster.Of(Context.System) is not null)
@@ -100,7 +101,14 @@ public sealed class MembersWatch : ReceiveActor, IWithTimers
     private static string ListMissing(MembersFile of, MembersFile from)
     {
         var known = from.List.Members.Select(member => member.Name);
-        var names = of.List.Members.Select(member => member.Name).Except(known).ToList();
-        return names.Count == 0 ? "none" : string.Join(", ", names);
+        return Join([.. of.List.Members.Select(member => member.Name).Except(known)]);
     }
+
+    private static string ListNewKeys(MembersFile now, MembersFile before)
+    {
+        var replaced = now.List.Members.Where(one => before.List.Find(one.Name) is { } old && old.Key != one.Key);
+        return Join([.. replaced.Select(member => member.Name)]);
+    }
+
+    private static string Join(List<string> names) => names.Count == 0 ? "none" : string.Join(", ", names);
 }

@@ -54,14 +54,12 @@ public sealed record StudyBook
     /// <exception cref="InvalidOperationException">The book cannot follow this event.</exception>
     public StudyBook Apply(StudyEvent @event) => @event switch
     {
-        StudyEvent.StudyReceived e when FindStudy(e.Study.Plan.Name) is null =>
-            Put(new StudyEntry(e.Study, e.At)) with { Names = Names.Add(e.Study.Hash, e.Study.Plan.Name) },
+        StudyEvent.StudyReceived e when FindStudy(e.Study.Plan.Name) is null => Add(e),
         StudyEvent.JobReceived e when FindJob(e.Name) is { } job && job.Hash == e.Job.Hash =>
             Replace(job, job with { Signed = e.Job }),
         StudyEvent.JobReceived e when FindJob(e.Name) is null && FindStudy(e.Job.Study) is { } study =>
             Add(study, new JobEntry(e.Name, e.Job, e.At)),
-        StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study =>
-            Put(study with { Decisions = study.Decisions.Add(e), Snapshots = study.Snapshots.Add(e.Snapshot) }),
+        StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => Put(study.Approve(e)),
         StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study =>
             Put(study with { Decisions = study.Decisions.Add(e) }),
         StudyEvent.SnapshotDeleted e when FindStudy(e.Study) is { } study =>
@@ -81,6 +79,12 @@ public sealed record StudyBook
         recorded.Population == Population?.Population ? Restore!.LedgerRecord : null;
 
     private StudyBook Put(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
+
+    private StudyBook Add(StudyEvent.StudyReceived received)
+    {
+        var study = new StudyEntry(received.Study, received.At) { Keys = received.Keys };
+        return Put(study) with { Names = Names.Add(study.Signed.Hash, study.Plan.Name) };
+    }
 
     private StudyBook Add(StudyEntry study, JobEntry job) =>
         Put(study with { Jobs = study.Jobs.Add(job) }) with { Names = Names.Add(job.Hash, job.Name) };

@@ -27,6 +27,14 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
 
     public bool WasApproved => Decisions.Exists(decision => decision is StudyEvent.StudyApproved);
 
+    /// <summary>The keys of the last approval. Before the first approval, the keys at the study's arrival.</summary>
+    public ImmutableArray<MemberKey> Keys { get; init; } = [];
+
+    /// <summary>The keys of the study's people and hospitals that the officer has not accepted yet. An approved study
+    /// waits while there is such a key, but it keeps its snapshot.</summary>
+    public ImmutableArray<MemberKey> ListNewKeys(Roster roster) => [.. MemberKey.List(Plan, roster).Except(Keys)];
+
+    /// <summary>What the decisions and the date say. See also <see cref="ListNewKeys"/>.</summary>
     public Verdict FindVerdict(DateTimeOffset now)
     {
         if (Decisions.LastOrDefault() is StudyEvent.StudyRefused)
@@ -38,6 +46,13 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
 
     /// <summary>Whether the job waits for the officer only because the study is restored.</summary>
     public bool NeedsNewApproval(JobEntry job) => IsRestored && job is { Decision: null, IsInBackup: false };
+
+    internal StudyEntry Approve(StudyEvent.StudyApproved approval) => this with
+    {
+        Decisions = Decisions.Add(approval),
+        Snapshots = Snapshots.Add(approval.Snapshot),
+        Keys = approval.Keys,
+    };
 
     /// <summary>The study without its approvals. Refusals stay.</summary>
     internal StudyEntry Restore(StudyEvent.Restored restore)

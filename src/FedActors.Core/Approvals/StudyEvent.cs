@@ -10,7 +10,11 @@ namespace FedActors.Core.Approvals;
 public abstract record StudyEvent(DateTimeOffset At)
 {
     /// <summary>A researcher's signature is checked, and the study waits for the officer.</summary>
-    public sealed record StudyReceived(DateTimeOffset At, SignedStudy Study) : StudyEvent(At);
+    public sealed record StudyReceived(DateTimeOffset At, SignedStudy Study) : StudyEvent(At)
+    {
+        /// <summary>The keys of the study's people and hospitals at this time.</summary>
+        public ImmutableArray<MemberKey> Keys { get; init; } = [];
+    }
 
     /// <summary>A job is new, or its author has signed it again with a new key.</summary>
     /// <param name="Name">STUDY.JOB.</param>
@@ -28,6 +32,9 @@ public abstract record StudyEvent(DateTimeOffset At)
 
         /// <summary>Names the list of opt-outs that the snapshot follows; default if it was empty.</summary>
         public Digest OptOuts { get; init; }
+
+        /// <summary>The approval holds only for these keys of the study's people and hospitals.</summary>
+        public ImmutableArray<MemberKey> Keys { get; init; } = [];
     }
 
     /// <summary>The officer refuses a study. If it was approved, the hospital withdraws from it.</summary>

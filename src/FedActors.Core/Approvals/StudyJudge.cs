@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
@@ -21,7 +22,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return new Answer(request, Verdict.Pending,
                 "This hospital cannot read its decisions, so it releases nothing.", FaultNumber.StudyBookUnusable);
         if (book.FindStudy(request) is { } study)
-            return JudgeStudy(study);
+            return JudgeStudy(study) with { Readers = ListReaders(study) };
         // The hub may have the same job with the signature of a newer key.
         if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
             return JudgeJob(job);
@@ -78,6 +79,15 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
 
     private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Text, job.Name);
 
+    private static ImmutableArray<Digest> ListReaders(StudyEntry study)
+    {
+        if (!study.WasApproved)
+            return [];
+        return [.. study.Keys.Where(key => study.Plan.People.Contains(key.Name)).Select(key => key.Key)];
+    }
+
+    private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
+
     private Answer JudgeStudy(StudyEntry study)
     {
         var hash = study.Signed.Hash;
@@ -85,6 +95,9 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
         return verdict switch
         {
+            Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys => new Answer(hash, Verdict.Pending,
+                $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
+                FaultNumber.ApprovalPending),
             Verdict.Approved => new Answer(hash, verdict),
             Verdict.Pending when study.WasApproved => new Answer(hash, verdict,
                 "This hospital was restored from a backup. Its data officer must approve the study again.",

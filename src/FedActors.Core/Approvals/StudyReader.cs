@@ -90,6 +90,8 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
         if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
             yield return OutOfRange(
                 "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
+        if (plan.Columns.Any(column => column.Length > NamePattern.Longest))
+            yield return OutOfRange("columns", $"A name has at most {NamePattern.Longest} characters.");
         if (plan.Jobs.Length > MostPlanned)
             yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
         if (plan.Length > LongestStudy)

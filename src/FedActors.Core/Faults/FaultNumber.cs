@@ -277,6 +277,9 @@ public enum FaultNumber
     OptOutsUnusable = 8115,
     OfferNotSigned = 8116,
     RestartNeeded = 8117,
+    KeyNotApproved = 8121,
+    QuotaReached = 8125,
+    WeightsNotAwaited = 8129,
 
     ReleaseNotRecorded = 8200,
     ReleaseRecordDamaged = 8201,

@@ -121,14 +121,15 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             return null;
         if (!study.IsGenuine(facts.Roster))
             throw DoubtSignature();
-        _studies.Reader.ReadPlanned(study);
         if (!study.Plan.Hospitals.Contains(site.Hospital))
             throw Refuse(FaultNumber.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
         if (book.FindStudy(study.Plan.Name) is not null)
             throw Refuse(FaultNumber.StudyNameTaken, "This hospital knows another study with this name.",
                 "Propose the study under another name.");
         RequireRoom(book, study.Author);
-        return new StudyEvent.StudyReceived(facts.Now, study);
+        // Reading costs the most, so it comes last.
+        _studies.Reader.ReadPlanned(study);
+        return new StudyEvent.StudyReceived(facts.Now, study) { Keys = MemberKey.List(study.Plan, facts.Roster) };
     }
 
     private StudyEvent.JobReceived? AdmitJob(StudyBook book, SignedJob job)

@@ -25,6 +25,10 @@ public static class BlobProtocol
         public OwnedBlobs? Models { get; init; }
     }
 
+    /// <summary>As <see cref="Put"/>, for bytes that need not fit in memory.</summary>
+    /// <param name="Content">A file at its beginning. The requester closes it after the answer.</param>
+    public sealed record PutFile(Digest Name, Stream Content, OwnedBlobs Models);
+
     /// <summary>
     /// The models of one job. The write that stores a new model also deletes the job's models that are no longer
     /// needed. So it also removes what a crash left behind.

@@ -11,7 +11,7 @@ namespace FedActors.Core.Hub;
 
 /// <summary>The plans of a hub's jobs. Each text is read once, and only when somebody needs its plan. So a hub with
 /// years of jobs starts without reading them. Thread-safe.</summary>
-internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> findStudy)
+internal sealed class JobCatalog(RequestReader reader, Func<Digest, SignedStudy> findStudy)
 {
     private readonly ConcurrentDictionary<(string Job, SchedulerEvent.JobPrepared? Prepared), JobPlan?> _plans = new();
 
@@ -39,16 +39,14 @@ internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> f
         var plan = study.Plan;
         if (!study.IsGenuine(roster))
             throw DoubtSignature(study.Author);
-        var planned = reader.ReadPlanned(study);
         RefuseEnded(plan, now);
         if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
             throw new FaultException(new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{stranger}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
+        reader.Check(study);
         if (plan.People.FirstOrDefault(name => roster.FindPerson(name)?.Role != Role.Researcher) is { } person)
             throw new FaultException(new Fault(FaultNumber.SignerUnknown, $"There is no researcher '{person}'.",
                 "study.people", "'fedactors members list' shows the researchers."));
-        foreach (var job in planned)
-            RefuseUnfit(job.Plan, plan.Hospitals, $"job {job.Plan.ShortName}");
     }
 
     /// <summary>Reads a new job.</summary>
@@ -62,8 +60,15 @@ internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> f
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NotInStudy,
                 $"{signed.Author} has no such study.", "--study", "'fedactors study list' shows your studies."));
         RefuseEnded(study.Plan, now);
-        var plan = reader.ReadJob(study, signed.Text, submit.Where).Plan;
+        var plan = reader.Read(study, signed, submit.Where);
         RefuseUnfit(plan, [.. study.Plan.Hospitals.Where(roster.Contains)], submit.Where);
+        var key = roster.FindPerson(signed.Author)!.Key.Hash;
+        // To continue a job, or to start from it, reveals its model.
+        foreach (var used in (string?[])[plan.Name, plan.StartFrom])
+        {
+            if (used is not null && state.Find(used)?.CheckReader(key) is { } closed)
+                throw new FaultException(ExitCode.Refused, closed);
+        }
         if (plan.StartFrom is not { } name || CanStartFrom(state.Find(name), plan))
             return plan;
         var what = state.Find(name) switch
@@ -77,6 +82,33 @@ internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> f
         throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom, what, $"{submit.Where}: job.start-from",
             "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with the "
                 + "same centres and scales."));
+    }
+
+    /// <summary>The event of an admitted job. It says who may read the job, and whether weights must follow.</summary>
+    /// <exception cref="FaultException">FA-4008: the job names weights that its author neither has nor may read.
+    /// </exception>
+    public static SchedulerEvent.JobSubmitted DescribeSubmission(
+        Scheduling.Submit submit, JobPlan plan, Roster roster, SchedulerState state, DateTimeOffset now)
+    {
+        var signed = submit.Job;
+        var readers = MemberKey.ListPeople(state.FindStudy(signed.Study)!.Plan, roster).Select(person => person.Key);
+        if (plan.StartFrom is { } earlier)
+            readers = readers.Intersect(state.Find(earlier)!.Readers);
+        var submitted = new SchedulerEvent.JobSubmitted(now, plan.Name, signed)
+        {
+            GivenStart = plan.Start,
+            Readers = [.. readers],
+        };
+        if (plan.Start is not { } start)
+            return submitted;
+        // A hash alone proves nothing: operators and auditors see the hashes of all models.
+        if (submit.WithWeights)
+            return submitted with { UploadBytes = (long)plan.Model.Layout.Length * plan.Model.Layout.Element.Size() };
+        if (state.MayReadModel(roster.FindPerson(signed.Author)!.Key.Hash, start))
+            return submitted;
+        throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NoModelToStartFrom,
+            $"No job that {signed.Author} may read has ended with the weights {start}.", $"{submit.Where}: job.model",
+            "Name the model's folder or file instead of its SHA-256. The people of its study can export it for you."));
     }
 
     private static FaultException DoubtSignature(string author) => new(ExitCode.Refused, new Fault(
@@ -96,8 +128,7 @@ internal sealed class JobCatalog(StudyReader reader, Func<Digest, SignedStudy> f
             throw new FaultException(faults);
     }
 
-    private JobPlan ReadText(ScheduledJob job) =>
-        reader.ReadJob(findStudy(job.Signed.Study), job.Signed.Text, job.Name).Plan;
+    private JobPlan ReadText(ScheduledJob job) => reader.Read(findStudy(job.Signed.Study), job.Signed, job.Name);
 
     // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.
     private bool CanStartFrom(ScheduledJob? earlier, JobPlan plan)

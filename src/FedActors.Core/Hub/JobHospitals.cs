@@ -14,6 +14,7 @@ namespace FedActors.Core.Hub;
 internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 {
     private bool? _isExact;
+    private SitePublicKey? _authorKey;                                          // it has verified the job's signature
 
     /// <summary>The hospitals of an exact job's first sum. Empty before that sum. Null if only the coordinator knows
     /// them.</summary>
@@ -52,9 +53,8 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public Fault? FindRefusal()
     {
         var consent = Consent;
-        if (scheduler.Hub.Identity!.Roster.FindPerson(Job.Signed.Author) is null)
-            return new Fault(FaultNumber.SignerUnknown, $"{Job.Signed.Author} is no longer a member.", "",
-                "Another person of the study can submit the job under another name.");
+        if (CheckAuthor() is { } fault)
+            return fault;
         var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
         if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Ready)
             return null;
@@ -76,6 +76,19 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var others = consent.Refusing.Union(consent.Pending).Order()
             .Select(one => $"{one} ({consent.ExplainAbsence(one)})");
         return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
+    }
+
+    private Fault? CheckAuthor()
+    {
+        var signed = Job.Signed;
+        if (scheduler.Hub.Identity!.Roster.FindPerson(signed.Author) is not { Key: var key })
+            return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} is no longer a member.", "",
+                "Another person of the study can submit the job under another name.");
+        if (!key.Equals(_authorKey) && !key.Verifies(signed.Hash, signed.Signature))
+            return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} has signed the job with a former key.", "",
+                "Submit the job again when the officers have approved the new key. The job then continues.");
+        _authorKey = key;
+        return null;
     }
 
     private string? ExplainAbsence(HospitalId hospital) =>

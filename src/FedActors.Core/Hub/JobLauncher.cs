@@ -123,7 +123,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             _blockedSince ??= Now;
         else
             _blockedSince = null;
-        if (Loader.HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
+        if (Job.AwaitsWeights)
+            Wait("Its start weights have not arrived yet. If their upload has failed, submit the job again.");
+        else if (Loader.HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
         else if (obstacle is not null)
             WaitFor(obstacle);
@@ -347,7 +349,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, doubt);
             reason = $"{doubt}";
         }
-        End(JobStage.Done, reason, result: finished.Stored);
+        End(JobStage.Done, reason, finished: finished);
     }
 
     // Ends the job if its text cannot be read any more, or if the remaining hospitals can never carry it out.
@@ -466,7 +468,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private void Fail(Fault fault) => End(JobStage.Failed, $"{fault}", fault.Number);
 
-    private void End(JobStage stage, string reason, FaultNumber? number = null, Digest? result = null)
+    private void End(
+        JobStage stage, string reason, FaultNumber? number = null, JobProtocol.JobFinished? finished = null)
     {
         _phase = Phase.Idle;
         AnswerSubmitter(notice: null);
@@ -476,7 +479,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             Number = number,
             Progress = _progress,
-            Result = result,
+            Result = finished?.Stored,
+            Model = finished?.Result.WeightsSha256 is null ? null : finished.Model,
         });
     }
 

@@ -21,7 +21,16 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     {
         /// <inheritdoc cref="ScheduledJob.GivenStart"/>
         public Digest? GivenStart { get; init; }
+
+        /// <inheritdoc cref="ScheduledJob.UploadBytes"/>
+        public long UploadBytes { get; init; }
+
+        /// <summary>As <see cref="ScheduledJob.Readers"/>. Only the job's first submission sets them.</summary>
+        public ImmutableArray<Digest> Readers { get; init; } = [];
     }
+
+    /// <summary>The officers have approved a person's new key. It may now read all earlier jobs of the study.</summary>
+    public sealed record ReaderApproved(DateTimeOffset At, Digest Study, Digest Key) : SchedulerEvent(At);
 
     /// <summary>An operator ended the job. Its open round ends first.</summary>
     public sealed record AbortAsked(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
@@ -32,7 +41,7 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>An operator resumed the job.</summary>
     public sealed record JobResumed(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
-    /// <summary>The job starts from an earlier job's model, which the earlier job may still change.</summary>
+    /// <summary>The blob store holds the weights that the job starts from, and the job may use them.</summary>
     /// <param name="Start">As <see cref="JobPlan.Start"/> says.</param>
     public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
 
@@ -62,6 +71,9 @@ public abstract record SchedulerEvent(DateTimeOffset At)
 
         /// <summary>The name of the result in the blob store; null unless the job is done.</summary>
         public Digest? Result { get; init; }
+
+        /// <summary>The name of the final model in the blob store; null unless the job is done and has one.</summary>
+        public Digest? Model { get; init; }
     }
 
     /// <summary>Hospitals have signed newer heads of their privacy ledgers, in any job.</summary>

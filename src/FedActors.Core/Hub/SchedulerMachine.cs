@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -42,13 +41,13 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     private readonly OrderedDictionary<string, JobLauncher> _launchers = [];    // unfinished jobs, oldest first
     private readonly Dictionary<Peer, JobLauncher> _byChild = [];
     private readonly HashSet<HospitalId> _owingLedgers = [];
-    private readonly HashSet<Digest> _uploaded = [];                            // start weights that await their job
+    private readonly HashSet<Digest> _copied = [];                              // models that jobs start from
     private readonly List<Peer> _awaitingEnd = [];
     private long _children;
 
     internal HubContext Hub => hub;
 
-    internal JobCatalog Plans => field ??= new(new StudyReader(read, hub.Analyses), hash => State.FindStudy(hash)!);
+    internal JobCatalog Plans => field ??= new(Reader, hash => State.FindStudy(hash)!);
 
     internal StudyRelay Relay => field ??= new(this);
 
@@ -59,6 +58,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
 
     /// <summary>The hospitals' public numbers of patients, from their answers about ledgers.</summary>
     internal Dictionary<HospitalId, long> NominalPatients { get; } = [];
+
+    private RequestReader Reader => field ??= new(read, hub.Analyses);
 
     public static string NameJournal(string job) => $"coordinator-{job}";
 
@@ -132,7 +133,10 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                 Submit(submit, sender);
                 break;
             case Scheduling.KeepStart keep:
-                KeepStart(keep, sender);
+                KeepUpload(keep, sender);
+                break;
+            case Scheduling.StartKept kept:
+                UseUpload(State.Find(kept.Job)!, sender);
                 break;
             case Scheduling.Abort abort:
                 Abort(abort, sender);
@@ -232,6 +236,10 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                 Refuse(sender, new Fault(FaultNumber.StudyNameTaken, rejected.Reason, "study.name",
                     "Give the changed study another name. The officers must approve it anew."));
                 break;
+            case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: false }
+                when new PersonQuota(State, study.Author, Now).Check(study.Plan) is { } full:
+                Refuse(sender, ExitCode.Refused, [full]);
+                break;
             case Decision<SchedulerEvent>.Accepted { Events: var events }:
                 Record(events);
                 if (!events.IsEmpty)
@@ -245,9 +253,12 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     private void Submit(Scheduling.Submit submit, Peer sender)
     {
         JobPlan plan;
+        SchedulerEvent.JobSubmitted submitted;
         try
         {
-            plan = Plans.Admit(submit, hub.Identity!.Roster, State, Now);
+            var roster = hub.Identity!.Roster;
+            plan = Plans.Admit(submit, roster, State, Now);
+            submitted = JobCatalog.DescribeSubmission(submit, plan, roster, State, Now);
         }
         catch (FaultException e)
         {
@@ -255,9 +266,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
             return;
         }
         var known = State.Find(plan.Name);
-        if (plan.Start is { } start && _uploaded.Remove(start) && known is { Stage: JobStage.Done })
-            PruneStarts();
-        switch (State.DecideSubmit(plan.Name, submit.Job, Now, plan.Start))
+        switch (State.DecideSubmit(submitted))
         {
             case Decision<SchedulerEvent>.Rejected rejected:
                 Refuse(sender, new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
@@ -265,6 +274,10 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
                 Effects.Send(sender, new Scheduling.Accepted(plan.Name, WasNew: false));
+                break;
+            case Decision<SchedulerEvent>.Accepted
+                when new PersonQuota(State, submit.Job.Author, Now).Check(submitted) is { } full:
+                Refuse(sender, ExitCode.Refused, [full]);
                 break;
             case Decision<SchedulerEvent>.Accepted accepted:
                 Record(accepted.Events);
@@ -360,6 +373,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
             Patience = hub.Hospitals.Patience,
             Studies = [.. State.Studies],
             Ledgers = State.Witness,
+            Reader = Reader,
         };
     }
 
@@ -430,7 +444,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
         foreach (var child in _byChild.Where(pair => pair.Value == launcher).ToArray())
             _byChild.Remove(child.Key);
         hub.Models.Forget(ended.Job);
-        _uploaded.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
+        _copied.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
         PruneStarts();
         DeleteStates([State.Find(ended.Job)!]);
         LogEnd(ended);
@@ -463,18 +477,43 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
         _awaitingEnd.Clear();
     }
 
-    internal void KeepStart(Scheduling.KeepStart keep, Peer asker)
+    /// <summary>Stores a copy of the earlier model that a job starts from. The scheduler gets the answer.</summary>
+    internal void KeepCopy(Digest name, ImmutableArray<byte> weights)
     {
-        _uploaded.Add(keep.Name);
-        var put = new BlobProtocol.Put(keep.Name, keep.Weights) { Models = ListNeededStarts() };
-        Effects.Forward(Peer.Blobs, put, asker);
+        _copied.Add(name);
+        Effects.Forward(Peer.Blobs, new BlobProtocol.Put(name, weights) { Models = ListNeededStarts() }, Peer.Self);
     }
 
-    // A job that has failed or was aborted can be submitted again. It then reads its start weights again.
+    private void KeepUpload(Scheduling.KeepStart keep, Peer sender)
+    {
+        var job = State.Find(keep.Job)!;
+        if (job.CheckUpload() is { } unwanted)
+        {
+            Refuse(sender, unwanted);
+            return;
+        }
+        var put = new BlobProtocol.PutFile(job.GivenStart!.Value, keep.Weights, ListNeededStarts());
+        Effects.Forward(Peer.Blobs, put, sender);
+    }
+
+    private void UseUpload(ScheduledJob job, Peer sender)
+    {
+        if (job.CheckUpload() is { } unwanted)
+        {
+            Refuse(sender, unwanted);
+            return;
+        }
+        Record(new SchedulerEvent.StartChosen(Now, job.Name, job.GivenStart!.Value));
+        Effects.Send(sender, new Scheduling.Accepted(job.Name, WasNew: true));
+    }
+
+    // A job that has failed or was aborted can be submitted again. It then reads its copy of an earlier model again.
+    // Uploaded weights stay only until their job ends.
     private BlobProtocol.OwnedBlobs ListNeededStarts()
     {
-        var named = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start ?? job.GivenStart);
-        return new BlobProtocol.OwnedBlobs("starts", [.. named.OfType<Digest>(), .. _uploaded]);
+        var chosen = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start);
+        var awaited = State.Jobs.Where(job => job.AwaitsWeights).Select(job => job.GivenStart);
+        return new BlobProtocol.OwnedBlobs("starts", [.. chosen.Concat(awaited).OfType<Digest>(), .. _copied]);
     }
 
     // A job that has failed or was aborted keeps its last state, because it continues from there if it is submitted

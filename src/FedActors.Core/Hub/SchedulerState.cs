@@ -34,11 +34,38 @@ public sealed record ScheduledJob(
     /// <summary>The start weights that the job's text names; null if it names none.</summary>
     public Digest? GivenStart { get; init; }
 
+    /// <summary>The size of the start weights that the author uploads; 0 if she uploads none.</summary>
+    public long UploadBytes { get; init; }
+
+    /// <summary>Whether the job waits until its author has uploaded the start weights.</summary>
+    public bool AwaitsWeights => UploadBytes > 0 && Start is null && !Stage.IsOver();
+
+    /// <summary>The keys that may read the job: those of the study's people at its first submission, and new keys that
+    /// the officers have approved since.</summary>
+    public ImmutableArray<Digest> Readers { get; init; } = [];
+
+    /// <inheritdoc cref="SchedulerEvent.JobEnded.Model"/>
+    public Digest? Model { get; init; }
+
+    /// <summary>How often the job was submitted again.</summary>
+    public int Repeats { get; init; }
+
     /// <summary>The number of the fault that has ended the job; null unless the job has failed.</summary>
     public FaultNumber? Number { get; init; }
 
     /// <summary>How far the job came before it ended; null if it has not ended, or if it did not run.</summary>
     public JobProgress? Progress { get; init; }
+
+    /// <summary>FA-8129 unless the job waits for its start weights; else null.</summary>
+    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(FaultNumber.WeightsNotAwaited,
+        $"Job '{Name}' does not wait for start weights.", "",
+        "Send the job with 'fedactors job run', which uploads the weights after the job.");
+
+    /// <summary>FA-8121 if this key of one of the study's people may not read the job; else null.</summary>
+    public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(FaultNumber.KeyNotApproved,
+        $"Job '{Name}' is older than your key, and not all data officers have approved your key.", "",
+        "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "
+            + "another person of the study for the result.");
 
     /// <summary>The job's plan with the decided inputs; the same plan if none are recorded.</summary>
     public JobPlan Prepare(JobPlan plan)
@@ -95,9 +122,9 @@ public sealed record SchedulerState
     /// Accepts a new job. If the same text is submitted again, a failed or aborted job continues. A job that waits,
     /// runs or is done does not change.
     /// </summary>
-    public Decision<SchedulerEvent> DecideSubmit(string job, SignedJob signed, DateTimeOffset now, Digest? start = null)
+    public Decision<SchedulerEvent> DecideSubmit(SchedulerEvent.JobSubmitted submitted)
     {
-        var submitted = new SchedulerEvent.JobSubmitted(now, job, signed) { GivenStart = start };
+        var (_, job, signed) = submitted;
         if (Find(job) is not { } known)
             return Decision<SchedulerEvent>.Accept(submitted);
         if (known.Signed.Text != signed.Text)
@@ -108,6 +135,27 @@ public sealed record SchedulerState
         return known.Signed.Author == signed.Author
             ? Decision<SchedulerEvent>.Accept(submitted)
             : Decision<SchedulerEvent>.Reject($"Only {known.Signed.Author} can submit the job '{job}' again.");
+    }
+
+    /// <summary>Whether a job that this key may read has ended with this model.</summary>
+    public bool MayReadModel(Digest key, Digest model) =>
+        Jobs.Exists(job => job.Model == model && job.Readers.Contains(key));
+
+    /// <summary>Lets a person's key read the study's earlier jobs, if each officer who has ever approved the study has
+    /// approved this key. So a hospital that is silent, or that has left, keeps the earlier results closed.</summary>
+    /// <param name="answers">What each hospital of the study says about it; null if it has not answered.</param>
+    public ImmutableArray<SchedulerEvent> DecideReader(
+        Digest study, Digest key, IReadOnlyCollection<StudyProtocol.Answer?> answers, DateTimeOffset now)
+    {
+        if (!answers.Any(HasApproved) || !answers.All(answer => HasApproved(answer) || HasNeverApproved(answer)))
+            return [];
+        var isNews = Jobs.Exists(job => IsClosed(job, study, key));
+        return isNews ? [new SchedulerEvent.ReaderApproved(now, study, key)] : [];
+
+        bool HasApproved(StudyProtocol.Answer? answer) => answer?.Readers.Contains(key) == true;
+
+        static bool HasNeverApproved(StudyProtocol.Answer? answer) =>
+            answer is { Readers.IsEmpty: true, Number: FaultNumber.ApprovalPending or FaultNumber.ApprovalRefused };
     }
 
     /// <summary>Ends a job. If the job is already ending, this agrees and writes nothing.</summary>
@@ -181,9 +229,17 @@ public sealed record SchedulerState
                 IsPaused = false,
                 Number = null,
                 Progress = null,
+                UploadBytes = e.UploadBytes,
+                Repeats = known.Repeats + 1,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
-            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { GivenStart = e.GivenStart }),
+            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false)
+            {
+                GivenStart = e.GivenStart,
+                UploadBytes = e.UploadBytes,
+                Readers = e.Readers,
+            }),
+        SchedulerEvent.ReaderApproved e => this with { Jobs = Jobs.ConvertAll(job => AddReader(job, e)) },
         SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Reason = e.Reason, IsToEnd = true }),
@@ -216,6 +272,12 @@ public sealed record SchedulerState
         LastEndedName = snapshot.LastEnded,
     };
 
+    private static bool IsClosed(ScheduledJob job, Digest study, Digest key) =>
+        job.Signed.Study == study && !job.Readers.Contains(key);
+
+    private static ScheduledJob AddReader(ScheduledJob job, SchedulerEvent.ReaderApproved approved) =>
+        IsClosed(job, approved.Study, approved.Key) ? job with { Readers = job.Readers.Add(approved.Key) } : job;
+
     private SchedulerState Add(ScheduledJob job) =>
         this with { Jobs = Jobs.Add(job), Positions = Positions.Add(job.Name, Jobs.Count) };
 
@@ -228,6 +290,9 @@ public sealed record SchedulerState
             Number = end.Number,
             Progress = end.Progress,
             Result = end.Result,
+            Model = end.Model,
+            // The hub deletes uploaded weights now. The next submission brings them again.
+            Start = job.GivenStart is null ? job.Start : null,
             IsToEnd = false,
             IsPaused = false,
         };

@@ -22,7 +22,11 @@ public static class Scheduling
 
     /// <summary>Researcher → scheduler. Submits a job, or continues it. Answered like <see cref="Propose"/>.</summary>
     /// <param name="Where">The path of the job file, for error messages.</param>
-    public sealed record Submit(SignedJob Job, string Where);
+    public sealed record Submit(SignedJob Job, string Where)
+    {
+        /// <summary>Whether the author has the weights that the job names, and uploads them next.</summary>
+        public bool WithWeights { get; init; }
+    }
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Studies"/>, once the hospitals were asked.</summary>
     public sealed record StudiesWanted;
@@ -44,9 +48,14 @@ public static class Scheduling
     public sealed record Datasets(
         ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
 
-    /// <summary>Operator → scheduler. Stores the weights that a job will start from. Answered by
-    /// <see cref="BlobProtocol.Stored"/> or <see cref="BlobProtocol.Failed"/>.</summary>
-    public sealed record KeepStart(Digest Name, ImmutableArray<byte> Weights);
+    /// <summary>Researcher → scheduler. Stores the weights that a job waits for. Answered by
+    /// <see cref="BlobProtocol.Stored"/>, <see cref="BlobProtocol.Failed"/> or <see cref="Refused"/>.</summary>
+    /// <param name="Weights">They have the hash that the job names.</param>
+    public sealed record KeepStart(string Job, Stream Weights) : IJobCommand;
+
+    /// <summary>Researcher → scheduler. The weights of <see cref="KeepStart"/> are stored, so the job may begin.
+    /// Answered like <see cref="Submit"/>.</summary>
+    public sealed record StartKept(string Job) : IJobCommand;
 
     /// <summary>
     /// Operator → scheduler. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.
@@ -90,6 +99,9 @@ public static class Scheduling
 
         /// <summary>In the order of their proposal.</summary>
         public ImmutableArray<SignedStudy> Studies { get; init; } = [];
+
+        /// <summary>The reader that the scheduler uses for new studies and jobs.</summary>
+        public RequestReader? Reader { get; init; }
 
         /// <summary>The newest heads that the hub has seen of the hospitals' privacy ledgers.</summary>
         public Privacy.LedgerWitness Ledgers { get; init; } = Privacy.LedgerWitness.Empty;

@@ -10,8 +10,9 @@ using FedActors.Core.Rounds;
 namespace FedActors.Core.Hub;
 
 /// <summary>
-/// Loads the weights that a job starts from: none, uploaded ones, or the newest model of an earlier job. It then lets
-/// the <see cref="JobLauncher"/> start the job, fail it, or try again.
+/// Loads the weights that a job starts from: none, uploaded ones, or the model of an earlier job. It then lets the
+/// <see cref="JobLauncher"/> start the job, fail it, or try again. <see cref="JobCatalog"/> has checked that the job's
+/// author may use them.
 /// </summary>
 internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launcher)
 {
@@ -41,6 +42,9 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
     {
         switch (answer)
         {
+            case BlobProtocol.Found found when found.Name == _start && !Fits(found.Bytes.Length):
+                launcher.Fail(FaultNumber.NoModelToStartFrom, "the weights to start from do not fit the job's model.");
+                break;
             case BlobProtocol.Found found when found.Name == _start:
                 var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
                 StartOrKeep(weights.As(Plan.Model.Layout).WithoutState());
@@ -67,6 +71,13 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
             launcher.Fail(FaultNumber.NoModelToStartFrom, $"job {Plan.StartFrom} has no model yet.");
     }
 
+    // An earlier job's model may end with the state of its strategy. Weights that the job names have no such state.
+    private bool Fits(int bytes)
+    {
+        var layout = Plan.Model.Layout;
+        return Plan.Start is null || bytes == (long)layout.Length * layout.Element.Size();
+    }
+
     private void LoadWeights(Digest weights)
     {
         _start = weights;
@@ -82,6 +93,6 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
             return;
         }
         _start = weights.Hash;
-        scheduler.KeepStart(new Scheduling.KeepStart(weights.Hash, weights.ToBytes()), Peer.Self);
+        scheduler.KeepCopy(weights.Hash, weights.ToBytes());
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Machines;
@@ -91,6 +92,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
                 hasRelayed |= Relay(hospital, answer.Request, requests[answer.Request]);
             else if (answered.Number == 0 || answered.Number >= partner.FirstCurrent.GetValueOrDefault(answer.Request))
                 partner.Remember(answer, isKept: answered.Number > 0);
+            if (requests[answer.Request] is StudyRelayed { Study: var study })
+                ApproveReaders(study);
         }
         if (answered.Number == partner.Asked)
             partner.AwaitedSince = null;
@@ -129,6 +132,14 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         if (!_isPolling)
             Effects.StartTimer(new Poll(), PollInterval);
         _isPolling = true;
+    }
+
+    private void ApproveReaders(SignedStudy study)
+    {
+        var answers = study.Plan.Hospitals
+            .Select(hospital => FindPartner(hospital).Answers.GetValueOrDefault(study.Hash)).ToList();
+        foreach (var person in MemberKey.ListPeople(study.Plan, scheduler.Hub.Identity!.Roster))
+            scheduler.Record(scheduler.State.DecideReader(study.Hash, person.Key, answers, scheduler.Now));
     }
 
     // A running job needs no questions: the hospitals answer its offers. But a hospital must have got the job.

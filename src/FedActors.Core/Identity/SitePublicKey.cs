@@ -22,6 +22,9 @@ public sealed class SitePublicKey : IEquatable<SitePublicKey>
 
     public P256Point Point { get; }
 
+    /// <summary>Names the key. A new certificate for the same key does not change it.</summary>
+    public Digest Hash => Digest.Of(Point.Span);
+
     /// <summary>The platform imports the key only when it is first used, because a roster can have thousands.</summary>
     /// <exception cref="ArgumentException">The point is the default value.</exception>
     public static SitePublicKey Of(P256Point point) => point.Span.IsEmpty
@@ -70,7 +73,7 @@ public sealed class SitePublicKey : IEquatable<SitePublicKey>
 
     public override int GetHashCode() => Point.GetHashCode();
 
-    public override string ToString() => $"P-256 key {Digest.Of(Point.Span).ToString()[..16]}";
+    public override string ToString() => $"P-256 key {Hash.ToString()[..16]}";
 
     /// <summary>For a simulation: makes the public key recognise a signature, so that nobody computes again whether it
     /// is valid.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using System.IO.Enumeration;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 
@@ -12,12 +11,14 @@ public sealed class DataDictionary
 {
     private readonly ILookup<string, DeclaredColumn> _byName;
     private readonly DeclaredColumn[] _patterns;
+    private readonly NamePattern[] _upperCasePatterns;
 
     public DataDictionary(params IEnumerable<DeclaredColumn> entries)
     {
         Entries = [.. entries];
         _byName = Entries.ToLookup(entry => entry.Name, StringComparer.OrdinalIgnoreCase);
         _patterns = [.. Entries.Where(entry => entry.IsPattern).OrderByDescending(entry => entry.Name.Length)];
+        _upperCasePatterns = [.. _patterns.Select(entry => new NamePattern(entry.Name.ToUpperInvariant()))];
     }
 
     /// <summary>In the order of the file.</summary>
@@ -56,9 +57,12 @@ public sealed class DataDictionary
 
     private DeclaredColumn? FindEntry(string column)
     {
-        if (IsReserved(column))
+        if (column.Length > NamePattern.Longest || IsReserved(column))
             return null;
-        return _byName[column].FirstOrDefault()
-            ?? Array.Find(_patterns, pattern => FileSystemName.MatchesSimpleExpression(pattern.Name, column));
+        if (_byName[column].FirstOrDefault() is { } own)
+            return own;
+        var upperCase = column.ToUpperInvariant();
+        var index = Array.FindIndex(_upperCasePatterns, pattern => pattern.Matches(upperCase));
+        return index < 0 ? null : _patterns[index];
     }
 }

@@ -6,6 +6,10 @@ namespace FedActors.Core.Jobs;
 /// <summary>Completes a job's inputs and target from its dictionary. A hub and a simulation do the same.</summary>
 public static class DeclaredInputs
 {
+    // How many characters the patterns of a dictionary may add to a plan: in all, and further ones for each input.
+    private const int MostCopied = 32 << 10;
+    private const int MostCopiedForInput = 64;
+
     /// <summary>The job with the kind, unit and values of each column. With noise, it also gets its constants.
     /// </summary>
     /// <param name="file">The job file, for faults.</param>
@@ -23,6 +27,7 @@ public static class DeclaredInputs
             dictionary.Require(column, $"{file}: job.target");
         foreach (var input in wanted.Inputs.Where(input => input.Column != InputPlan.AllColumns))
             dictionary.Require(input.Column, where);
+        RequireShortDeclarations(wanted.Inputs, dictionary, where);
         // A program prepares its inputs itself.
         if (job.Model.IsUnknownProgram)
         {
@@ -51,6 +56,24 @@ public static class DeclaredInputs
         && !input.Values.Except(declared.Values).Any()
         && (input.Minimum is null || input.Minimum == PublicConstants.FindMinimum(declared))
         && (input.Maximum is null || input.Maximum == PublicConstants.FindMaximum(declared));
+
+    // Each input of a pattern gets a copy of its declaration. A short text must not become a huge plan in this way.
+    private static void RequireShortDeclarations(
+        ImmutableArray<InputPlan> inputs, DataDictionary dictionary, string where)
+    {
+        var room = dictionary.Entries.Sum(Measure) + MostCopied + (long)MostCopiedForInput * inputs.Length;
+        foreach (var declared in inputs.Select(input => dictionary.Find(input.Column)).OfType<DeclaredColumn>())
+        {
+            room -= Measure(declared);
+            if (room < 0)
+                throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
+                    "Too many inputs share a pattern with a long unit or many values.", where,
+                    "Use fewer inputs, or give these columns their own entries in the dictionary."));
+        }
+
+        static long Measure(DeclaredColumn column) =>
+            column.Unit.Length + column.Values.Concat(column.Missing).Sum(text => text.Length + 1L);
+    }
 
     private static ImmutableArray<InputPlan> ListInputs(Preparation wanted, DataDictionary dictionary, string where)
     {

@@ -6,7 +6,6 @@
 
 using System.Collections.Immutable;
 using System.Globalization;
-using System.IO.Enumeration;
 using System.Runtime.InteropServices;
 using FedActors.Core.Numerics;
 
@@ -74,7 +73,7 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
             var space = line.LastIndexOf(' ');
             var shape = ParseShape(line[(space + 1)..]);
             var length = shape.Aggregate(1, (product, size) => checked(product * size));
-            if (space < 1 || length < 1)
+            if (space is < 1 or > NamePattern.Longest || length < 1)
                 throw new FormatException($"'{line}' is not a tensor's name and sizes.");
             found.Add(new ModelTensor(line[..space], offset, shape, length, IsRegularized: false));
             offset = checked(offset + length);
@@ -88,10 +87,13 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
 
     /// <summary>The same layout, in which the tensors with matching names are running statistics.</summary>
     /// <param name="patterns">As <see cref="ModelPlan.Statistics"/>.</param>
-    public ModelLayout MarkStatistics(ImmutableArray<string> patterns) => this with
+    public ModelLayout MarkStatistics(ImmutableArray<string> patterns)
     {
-        Tensors = [.. Tensors.Select(tensor => tensor with { IsStatistic = patterns.Any(tensor.Matches) })],
-    };
+        // A plan with more patterns is refused, but its layout may be needed before.
+        var parsed = patterns.Take(NamePattern.MostPatterns).Select(text => new NamePattern(text)).ToList();
+        var marked = Tensors.Select(tensor => tensor with { IsStatistic = parsed.Exists(tensor.Matches) });
+        return this with { Tensors = [.. marked] };
+    }
 
     /// <summary>The parameters at the start of training.</summary>
     /// <param name="seed">The job's seed.</param>
@@ -137,5 +139,5 @@ public sealed record ModelTensor(string Name, int Offset, ImmutableArray<int> Sh
     public bool IsStatistic { get; init; }
 
     /// <summary>Whether the tensor's name fits a pattern, in which * stands for any text.</summary>
-    public bool Matches(string pattern) => FileSystemName.MatchesSimpleExpression(pattern, Name, ignoreCase: false);
+    public bool Matches(NamePattern pattern) => pattern.Matches(Name);
 }

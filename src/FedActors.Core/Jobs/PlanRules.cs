@@ -23,8 +23,18 @@ public static class PlanRules
     /// <exception cref="JsonException">The model's network or preparation cannot be read.</exception>
     public static IEnumerable<Fault> Conflicts(JobPlan plan) =>
         OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan)).Concat(OfColumns(plan.Model))
-            .Concat(CheckMetrics(plan))
+            .Concat(CheckMetrics(plan)).Concat(CheckStatistics(plan.Model.Statistics))
             .Concat(NetworkOf(plan).SelectMany(network => OfNetwork(network, plan.Start is not null)));
+
+    private static IEnumerable<Fault> CheckStatistics(ImmutableArray<string> patterns)
+    {
+        var excess = patterns.Length > NamePattern.MostPatterns
+            ? $"The list has more than {NamePattern.MostPatterns} entries."
+            : NamePattern.FindExcess(patterns);
+        if (excess is not null)
+            yield return new Fault(FaultNumber.ValueOutOfRange, excess, "model.statistics",
+                "Write a few short patterns, such as \"*running_mean\".");
+    }
 
     private static string? Objection(JobPlan plan)
     {

@@ -110,7 +110,8 @@ public static class PlanCheck
     // The usual patterns need not match, because many networks have no running statistics.
     private static IEnumerable<Fault> FindUnusedPatterns(ModelPlan model, string file) =>
         from pattern in model.Statistics.Except(ModelPlan.UsualStatistics)
-        where !model.Layout.Tensors.Any(tensor => tensor.Matches(pattern))
+        let parsed = new NamePattern(pattern)
+        where !model.Layout.Tensors.Any(tensor => tensor.Matches(parsed))
         select new Fault(FaultNumber.UnknownName, $"No tensor of the model matches '{pattern}'.",
             $"{file}: job.model.statistics", "Write a tensor's whole name. * stands for any text.");
 

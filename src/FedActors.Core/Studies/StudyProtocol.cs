@@ -55,6 +55,10 @@ public static class StudyProtocol
         /// <summary>Whether each sum of the job must hold all hospitals of the study.</summary>
         public bool NeedsAll { get; init; }
 
+        /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.
+        /// </summary>
+        public ImmutableArray<Digest> Readers { get; init; } = [];
+
         /// <summary>Whether only a new decision or a new request can change the answer.</summary>
         public bool IsFinal => Verdict is Verdict.Refused or Verdict.Withdrawn or Verdict.Ended;
 

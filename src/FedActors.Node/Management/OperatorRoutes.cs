@@ -1,5 +1,4 @@
 using System.Net.ServerSentEvents;
-using System.Runtime.InteropServices;
 using System.Text.Encodings.Web;
 using System.Text.Json.Serialization;
 using FedActors.Actors.Operations.Palette;
@@ -17,8 +16,8 @@ namespace FedActors.Management;
 /// <summary>
 /// The operator commands as minimal APIs at <c>/fed/GROUP/NAME</c>. GET reads, and takes its request from the query.
 /// POST changes, and takes its request from a JSON body. An answer is JSON, or a stream of server-sent events.
-/// Weights never travel as JSON: <c>PUT /weights/SHA256</c> takes start weights, and <c>GET /models/JOB</c> gives an
-/// <see cref="ExportedModel"/>.
+/// Weights never travel as JSON: <c>PUT /weights/JOB</c> takes the start weights of a submitted job, and
+/// <c>GET /models/JOB</c> gives an <see cref="ExportedModel"/>.
 /// </summary>
 internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
 {
@@ -45,7 +44,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     {
         foreach (var command in OperatorPalette.All)
             command.AddTo(this);
-        routes.MapPut("/weights/{hash}", KeepStartAsync).WithMetadata(new RequestSizeLimitAttribute(LongestWeights));
+        routes.MapPut("/weights/{job}", KeepStartAsync).WithMetadata(new RequestSizeLimitAttribute(LongestWeights));
         routes.MapGet("/models/{job}", SendModelAsync);
     }
 
@@ -61,7 +60,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
 
     // A request without a person has come through the loopback port.
     private OperatorHub ForCaller(HttpContext context) =>
-        context.Features.Get<Person>() is { } person ? hub with { Caller = new Caller(person.Name, person.Role) } : hub;
+        context.Features.Get<Person>() is { } person ? hub with { Caller = Caller.From(person) } : hub;
 
     private async Task<IResult> AnswerAsync(OperatorCommand command, OperatorRequest? request, HttpContext context)
     {
@@ -113,25 +112,14 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
             await response.Body.WriteAsync(numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancel);
     }
 
-    // The weights that a job will start from. The job names them by their SHA-256.
-    private Task<NoContent> KeepStartAsync(string hash, HttpRequest request, CancellationToken cancel)
+    private Task<NoContent> KeepStartAsync(string job, HttpRequest request, CancellationToken cancel)
     {
-        var action = new HubAction("weights upload", $"sha256={hash}", [Role.Researcher], IsJournaled: true);
-        return CommandGuard.RunAsync(
-            ForCaller(request.HttpContext), action, () => ReadStartAsync(hash, request, cancel));
-    }
-
-    private async Task<NoContent> ReadStartAsync(string hash, HttpRequest request, CancellationToken cancel)
-    {
-        if (request.ContentLength is not { } length || length > LongestWeights)
-            throw RequestGuard.NotUnderstood(
-                "The weights are too long, or their length is missing.", "Send at most 1 GiB, with Content-Length.");
-        var bytes = new byte[length];
-        await request.Body.ReadExactlyAsync(bytes, cancel);
-        var name = Digest.Of(bytes);
-        if (name.ToString() != hash)
-            throw RequestGuard.NotUnderstood("The weights do not have the SHA-256 of the path.", "Send them again.");
-        await hub.KeepStartAsync(name, ImmutableCollectionsMarshal.AsImmutableArray(bytes), cancel);
-        return TypedResults.NoContent();
+        var asked = ForCaller(request.HttpContext);
+        var action = new HubAction("weights upload", $"job={job}", [Role.Researcher], IsJournaled: true);
+        return CommandGuard.RunAsync(asked, action, async () =>
+        {
+            await asked.KeepStartAsync(job, request.Body, request.ContentLength, cancel);
+            return TypedResults.NoContent();
+        });
     }
 }

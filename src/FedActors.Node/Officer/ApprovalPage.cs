@@ -160,7 +160,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         var dataset = $"Dataset {review.Plan.Dataset}";
         if (review.LacksSnapshot)
             yield return $"{dataset}: the copy of its patients is MISSING.";
-        else if (review.Verdict == Core.Studies.Verdict.Approved && review.Study.Approval is { } approval)
+        else if (review.HasApproval && review.Study.Approval is { } approval)
             yield return $"{dataset}: a copy of {approval.Patients:#,0} patients. "
                 + "Later changes do not reach the study.";
         else if (review.Candidate is { } candidate)
@@ -357,7 +357,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         }
         if (review.Verdict != Core.Studies.Verdict.Approved)
         {
-            yield return $"  fedactors study approve {target}";
+            var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
+            yield return $"  fedactors study approve {target}{keys}";
             yield return $"  fedactors study refuse {target} --reason TEXT";
         }
         foreach (var job in review.Waiting)

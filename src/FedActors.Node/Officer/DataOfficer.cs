@@ -7,6 +7,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using IdentityFolder = FedActors.Actors.Membership.IdentityFolder;
 
 namespace FedActors.Officer;
 
@@ -43,6 +44,10 @@ public sealed class DataOfficer
     /// An approval is refused if the stamp has changed since.</summary>
     public string? Seen { get; init; }
 
+    /// <summary>The <see cref="StudyReview.NewKeysCode"/> that the officer has read. Without <see cref="Seen"/>, an
+    /// approval needs it if a member has a new key.</summary>
+    public string? SeenKeys { get; init; }
+
     /// <summary>Receives one sentence for each deletion.</summary>
     public Action<string> Log { get; init; } = _ => { };
 
@@ -54,7 +59,8 @@ public sealed class DataOfficer
     public ImmutableArray<StudyReview> ListStudies()
     {
         var book = _book.ReadOrThrow();
-        return [.. book.Studies.Select(study => new StudyReview(_node, Reader, book, study, Now))];
+        var roster = ReadRoster();
+        return [.. book.Studies.Select(study => Describe(book, study, roster))];
     }
 
     /// <summary>One study, without a look at the dataset.</summary>
@@ -62,7 +68,7 @@ public sealed class DataOfficer
     public StudyReview Glance(string name)
     {
         var book = _book.ReadOrThrow();
-        return new StudyReview(_node, Reader, book, Find(book, name), Now);
+        return Describe(book, Find(book, name), ReadRoster());
     }
 
     /// <summary>Everything about one study. If it is not approved, this runs the dataset's query.</summary>
@@ -70,7 +76,7 @@ public sealed class DataOfficer
     public StudyReview Review(string name)
     {
         var review = Glance(name);
-        if (review.Verdict is Verdict.Approved or Verdict.Ended)
+        if (review.HasApproval || review.Verdict == Verdict.Ended)
             return review;
         try
         {
@@ -82,22 +88,27 @@ public sealed class DataOfficer
         }
     }
 
-    /// <summary>Approves a study, and takes its snapshot. An approved study keeps its snapshot.</summary>
+    /// <summary>Approves a study for the keys that its members have now, and takes its snapshot. An approved study
+    /// keeps its snapshot.</summary>
     /// <param name="unplannedJobs">How many unplanned jobs without noise may run unasked.
     /// Null: as many as so far.</param>
     /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few
     /// patients.</param>
     /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
     /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
-    /// FA-20nn: the dataset gives no snapshot.</exception>
+    /// FA-8121: the officer has not seen a new key. FA-20nn: the dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, int? unplannedJobs = null, bool acceptsDifference = false)
     {
-        var study = Find(_book.ReadOrThrow(), name);
-        if (study.FindVerdict(Now) != Verdict.Approved)
-            return TakeSnapshot(study, unplannedJobs, acceptsDifference);
-        RequireSeen(Glance(name));
-        if (unplannedJobs is { } allowed && allowed != study.Approval!.UnplannedJobs)
-            Decide(study, () => study.Approval with { At = Now, Officer = _officer, UnplannedJobs = allowed });
+        var review = Glance(name);
+        var study = review.Study;
+        var keys = AcceptKeys(review);
+        if (!review.HasApproval)
+            return TakeSnapshot(study, keys, unplannedJobs, acceptsDifference);
+        RequireSeen(review);
+        var approval = study.Approval!;
+        var allowed = unplannedJobs ?? approval.UnplannedJobs;
+        if (allowed != approval.UnplannedJobs || !review.NewKeys.IsEmpty)
+            Decide(study, () => approval with { At = Now, Officer = _officer, UnplannedJobs = allowed, Keys = keys });
         return Review(name);
     }
 
@@ -108,7 +119,7 @@ public sealed class DataOfficer
     {
         var study = RequireApproved(name);
         RequireSeen(Glance(name));
-        return TakeSnapshot(study, unplannedJobs: null, acceptsDifference);
+        return TakeSnapshot(study, study.Keys, unplannedJobs: null, acceptsDifference);
     }
 
     /// <summary>
@@ -220,7 +231,8 @@ public sealed class DataOfficer
         return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot);
     }
 
-    private StudyReview TakeSnapshot(StudyEntry study, int? unplannedJobs, bool acceptsDifference)
+    private StudyReview TakeSnapshot(
+        StudyEntry study, ImmutableArray<MemberKey> keys, int? unplannedJobs, bool acceptsDifference)
     {
         var name = study.Plan.Name;
         if (study.Plan.HasEnded(Now))
@@ -246,6 +258,7 @@ public sealed class DataOfficer
             {
                 Warnings = string.Join(' ', candidate.Warnings),
                 OptOuts = candidate.OptOuts.Hash,
+                Keys = keys,
             };
         });
         DeleteUnusedSnapshots();
@@ -264,6 +277,34 @@ public sealed class DataOfficer
                 $"The snapshot cannot be written: {e.Message.TrimEnd('.')}.", "node.data",
                 "Run the command as the user that runs the node. Check the free space on this disk."));
         }
+    }
+
+    private StudyReview Describe(StudyBook book, StudyEntry study, Roster? roster) =>
+        new(_node, Reader, book, study, Now) { NewKeys = roster is null ? [] : study.ListNewKeys(roster) };
+
+    // A damaged members file must not hide the page with the withdrawal. An approval then accepts no new key.
+    private Roster? ReadRoster()
+    {
+        try
+        {
+            return new IdentityFolder(_node.Identity).ReadMembers()?.Roster;
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    // Returns the keys of the approval. The stamp of a page covers the warnings, which name each new key.
+    private ImmutableArray<MemberKey> AcceptKeys(StudyReview review)
+    {
+        var keys = review.NewKeys;
+        var isSeen = Seen is not null || SeenKeys == review.NewKeysCode;
+        if (!keys.IsEmpty && !isSeen && review.Verdict != Verdict.Ended)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.KeyNotApproved,
+                $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
+                $"To accept these keys, repeat the command with --new-keys {review.NewKeysCode}."));
+        return [.. keys.UnionBy(review.Study.Keys, key => key.Name)];
     }
 
     // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.

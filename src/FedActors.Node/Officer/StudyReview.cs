@@ -29,7 +29,16 @@ public sealed record StudyReview(
 
     public StudyPlan Plan => Study.Plan;
 
-    public Verdict Verdict => Study.FindVerdict(Now);
+    /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
+    public ImmutableArray<MemberKey> NewKeys { get; init; } = [];
+
+    /// <summary>Names the <see cref="NewKeys"/>. An officer repeats it to accept exactly these keys.</summary>
+    public string NewKeysCode => $"{Digest.Of([.. NewKeys.SelectMany(key => key.Key.ToBytes())])}"[..16];
+
+    /// <summary>Whether the study has an approval and its snapshot. It may still wait because of a new key.</summary>
+    public bool HasApproval => Study.FindVerdict(Now) == Verdict.Approved;
+
+    public Verdict Verdict => HasApproval && !NewKeys.IsEmpty ? Verdict.Pending : Study.FindVerdict(Now);
 
     /// <summary>Whether the study is approved, but the file of its snapshot is gone.</summary>
     public bool LacksSnapshot => Verdict == Verdict.Approved && !HoldsSnapshot;
@@ -113,12 +122,14 @@ public sealed record StudyReview(
     {
         var warnings = WarnOfRows().ToList();
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
+        if (Verdict != Verdict.Ended)
+            warnings.AddRange(DescribeNewKeys());
         warnings.AddRange(Candidate?.Warnings ?? []);
         if (ExplainKeptSnapshot() is { } kept)
             warnings.Add(kept);
         if (Book.Restore is { } restore)
             warnings.AddRange(CheckRestore(restore));
-        if (Verdict == Verdict.Approved)
+        if (HasApproval)
             warnings.AddRange(CheckSnapshot(Study.Approval!));
         try
         {
@@ -148,11 +159,23 @@ public sealed record StudyReview(
                 + $"may recover every row. This applies to job {string.Join(", job ", names)}.";
     }
 
+    /// <summary>Which members have a new key, and what an approval then means. Empty if no member has one.</summary>
+    public IEnumerable<string> DescribeNewKeys()
+    {
+        var since = Study.WasApproved ? "the last approval" : "the study arrived";
+        foreach (var key in NewKeys)
+            yield return $"{key.Name} has got a new key since {since}. Its SHA-256 begins with {$"{key.Key}"[..16]}.";
+        if (!NewKeys.IsEmpty)
+            yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
+                + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "
+                + "the new key is theirs.";
+    }
+
     private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)
     {
         var gap = $"between {restore.BackupAt:u} and {restore.At:u}";
         // A study from the gap arrives again, and looks new.
-        if (Verdict == Verdict.Pending)
+        if (Verdict == Verdict.Pending && !HasApproval)
             yield return $"This node was restored from a backup, and has forgotten everything {gap}. Check in your own "
                 + "files that the hospital has not refused or left this study, or run its jobs, in that time. Check "
                 + "that the policy and the list of opt-outs are current.";
@@ -183,7 +206,8 @@ public sealed record StudyReview(
             yield break;
         if (Book.Population?.Population.FindChange(ledger) is { } change)
             yield return $"{change}";
-        if (Verdict == Verdict.Pending && ledger.Spent.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
+        var isUndecided = Verdict == Verdict.Pending && !HasApproval;
+        if (isUndecided && ledger.Spent.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
             yield return "The study's budget is more than your policy has left. The policy's limit counts.";
     }
 

@@ -100,6 +100,7 @@ internal sealed class HubRole : IRole
         Operators = new OperatorHub(leader, () => ListNodes(system), _clock)
         {
             Storage = () => StorageTrouble.Of(system).Now,
+            Folder = _plan.Data,
             Identity = _identity,
             ReadMembersFile = () => _identity.Members.Bytes,
             Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database), _clock),

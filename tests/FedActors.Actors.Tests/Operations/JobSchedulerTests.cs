@@ -93,6 +93,23 @@ public sealed class JobSchedulerTests : ActorTest
     }
 
     [Test]
+    public void A_person_with_too_many_unfinished_jobs_is_refused_until_one_ends()
+    {
+        // These jobs wait for their weights, so none begins.
+        var model = $"model {{ kind = external, trainer = own, sha256 = \"{Digest.Of([])}\", "
+            + $"start = \"{Digest.Of([])}\", tensors = [\"w 2\"] }}";
+        for (var job = 0; job < PersonQuota.MostUnfinished; job++)
+            _scheduler.Tell(Sign($"j{job}"), ActorRefs.Nobody);
+
+        Assert.That(Ask<Scheduling.Refused>(Sign("last")).Faults[0].Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Accepted(new Scheduling.Abort("study.j0", "A test."));
+        Accepted(Sign("last"));
+
+        Scheduling.Submit Sign(string job) =>
+            _study.Sign(SmallFederation.JobText(job, model)) with { WithWeights = true };
+    }
+
+    [Test]
     public void A_job_file_is_read_once_however_often_somebody_looks()
     {
         Submit("small");

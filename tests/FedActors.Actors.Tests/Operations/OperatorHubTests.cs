@@ -46,7 +46,10 @@ public sealed class OperatorHubTests : ActorTest
     private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)
     {
         var job = new ScheduledJob(
-            "small", PaperStudy.UnreadJob, DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false);
+            "small", PaperStudy.UnreadJob, DateTimeOffset.UnixEpoch, JobStage.Waiting, reason, false)
+        {
+            Readers = [default],
+        };
         var view = new Scheduling.View([new Scheduling.JobView(job, stage, () => Plans.Small())], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);

@@ -350,7 +350,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Assert.That(command.Description, Does.EndWith("."), command.Example);
             Assert.That(command.Arguments.Select(argument => argument.Name), Is.Unique.And.All.Match("^[a-z]+$"));
             var ofRequest = command.RequestType.GetConstructors().Single().GetParameters()
-                .Where(parameter => parameter.Name is not (nameof(OperatorRequest.SubmitJob.FilePath) or "Signed"))
+                .Where(parameter => parameter.Name is not ("FilePath" or "Signed" or "WithWeights"))
                 .Select(parameter => (parameter.Name!.ToLowerInvariant(), !parameter.IsOptional));
             Assert.That(command.Arguments.Select(one => (one.Name, one.IsRequired)), Is.EquivalentTo(ofRequest));
         }
@@ -381,7 +381,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     private static OperatorHub AsResearcher(OperatorHub hub) =>
-        hub with { Caller = new Caller(LocalFederation.Researcher, Role.Researcher) };
+        hub with { Caller = Caller.From(hub.Identity!.Roster.FindPerson(LocalFederation.Researcher)!) };
 
     private async Task<OperatorReply> One(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)

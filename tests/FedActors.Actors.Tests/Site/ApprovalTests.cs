@@ -357,7 +357,10 @@ public sealed class ApprovalTests : IDisposable
     {
         Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
         _book.Add(
-            new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs));
+            new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs)
+            {
+                Keys = MemberKey.List(_study.Plan, Site.GatherFacts().Roster),
+            });
     }
 
     // Relays a job of the study's researcher, and returns the offer of an honest hub.

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
@@ -26,7 +27,7 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"), End("a", stage, "why"));
 
-        var decision = scheduler.DecideSubmit("a", Sign("text of a"), Now);
+        var decision = scheduler.DecideSubmit(new(Now, "a", Sign("text of a")));
 
         Assert.That(Events(decision), Has.Length.EqualTo(events));
         Assert.That(Then(scheduler, _ => decision).Find("a")!.Stage, Is.EqualTo(events == 1 ? JobStage.Waiting : stage));
@@ -37,18 +38,18 @@ public sealed class SchedulerStateTests
     {
         var scheduler = With(Submit("a"));
 
-        Assert.That(Events(scheduler.DecideSubmit("a", Sign("text of a"), Now)), Is.Empty);
+        Assert.That(Events(scheduler.DecideSubmit(new(Now, "a", Sign("text of a")))), Is.Empty);
     }
 
     [Test]
     public void Another_file_under_a_known_name_is_refused() =>
-        Assert.That(With(Submit("a")).DecideSubmit("a", Sign("another text"), Now),
+        Assert.That(With(Submit("a")).DecideSubmit(new(Now, "a", Sign("another text"))),
             Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 
     [Test]
     public void Only_its_author_can_resume_a_job() => Assert.That(
         With(Submit("a"), End("a", JobStage.Failed, ""))
-            .DecideSubmit("a", Sign("text of a") with { Author = "eve" }, Now),
+            .DecideSubmit(new(Now, "a", Sign("text of a") with { Author = "eve" })),
         Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 
     [Test]
@@ -94,7 +95,7 @@ public sealed class SchedulerStateTests
         Assert.That(scheduler.Find("a"),
             Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", false, true)));
         Assert.That(Events(scheduler.DecidePause("a", "why", Now)), Is.Empty);
-        Assert.That(Events(scheduler.DecideSubmit("a", Sign("text of a"), Now)), Is.Empty);
+        Assert.That(Events(scheduler.DecideSubmit(new(Now, "a", Sign("text of a")))), Is.Empty);
         Assert.That(Then(scheduler, state => state.DecideResume("a", Now)).Find("a"), Is
             .EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "", false)));
         Assert.That(Events(scheduler.DecideResume("b", Now)), Is.Empty);
@@ -112,7 +113,8 @@ public sealed class SchedulerStateTests
         Assert.That(over.DecidePause("a", "why", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
         Assert.That(over.DecideResume("a", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
         Assert.That(over.DecideResume("b", Now), Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
-        Assert.That(Then(over, state => state.DecideSubmit("a", Sign("text of a"), Now)).Find("a")!.IsPaused, Is.False);
+        Assert.That(Then(over, state => state.DecideSubmit(new(Now, "a", Sign("text of a")))).Find("a")!.IsPaused,
+            Is.False);
     }
 
     [Test]
@@ -140,8 +142,43 @@ public sealed class SchedulerStateTests
             With(Submit("a")).Apply(new SchedulerEvent.JobEnded(Now, "a", JobStage.Running, "")));
     }
 
+    [TestCase("new new", true)]
+    [TestCase("new undecided", true)]
+    [TestCase("new refused", true)]
+    [TestCase("undecided refused", false)]
+    [TestCase("new old", false)]
+    [TestCase("new withdrawn", false)]
+    [TestCase("new damaged", false)]
+    [TestCase("new silent", false)]
+    public void A_new_key_reads_earlier_jobs_if_each_officer_who_has_approved_the_study_approves_the_key(
+        string hospitals, bool mayRead)
+    {
+        var key = Digest.Of("new"u8);
+        var pending = new StudyProtocol.Answer(default, Verdict.Pending, "", FaultNumber.ApprovalPending);
+        var refused = pending with { Verdict = Verdict.Refused, Number = FaultNumber.ApprovalRefused };
+        var answers = hospitals.Split(' ').Select(word => word switch
+        {
+            "new" => new StudyProtocol.Answer(default, Verdict.Approved) { Readers = [key] },
+            "old" => pending with { Readers = [Digest.Of("old"u8)] },
+            "undecided" => pending,
+            "refused" => refused,
+            "withdrawn" => refused with { Verdict = Verdict.Withdrawn, Readers = [Digest.Of("old"u8)] },
+            "damaged" => pending with { Number = FaultNumber.StudyBookUnusable },
+            _ => null,
+        });
+        var other = new SchedulerEvent.JobSubmitted(Now, "other", Sign("text") with { Study = key });
+        var before = With(Submit("a")).Apply(other);
+
+        var after = before.DecideReader(study: default, key, [.. answers], Now)
+            .Aggregate(before, (state, @event) => state.Apply(@event));
+
+        Assert.That(after.Find("a")!.CheckReader(key) is null, Is.EqualTo(mayRead));
+        Assert.That(after.Find("other")!.Readers, Is.Empty);
+    }
+
     private static Func<SchedulerState,
-        Decision<SchedulerEvent>> Submit(string job) => state => state.DecideSubmit(job, Sign($"text of {job}"), Now);
+        Decision<SchedulerEvent>> Submit(string job) =>
+        state => state.DecideSubmit(new(Now, job, Sign($"text of {job}")));
 
     private static Func<SchedulerState, Decision<SchedulerEvent>> End(string job, JobStage stage, string reason) =>
         _ => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(Now, job, stage, reason));

@@ -55,8 +55,10 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
     }
 
     private void Approve(string study, Digest snapshot) =>
-        Add(new StudyEvent.StudyApproved(
-            Now, study, Name, snapshot, MadeUpData.PatientsEach, world.Scenario.Allowance));
+        Add(new StudyEvent.StudyApproved(Now, study, Name, snapshot, MadeUpData.PatientsEach, world.Scenario.Allowance)
+        {
+            Keys = Read().FindStudy(study)!.Keys,
+        });
 
     private Digest TakeSnapshot() => Digest.Of(BitConverter.GetBytes(++_snapshots));
 

@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using FedActors.Actors.Membership;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
@@ -46,6 +47,14 @@ public sealed class SiteChangeTests
         office.Local.Publish(changed);
         foreach (var site in changed)
             federation.Start(site);
+
+        // The study waits until each officer has approved the new key of madrid.
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            Assert.That(() => new IdentityFolder(office.IdentityOf(hospital)).ReadMembers()!.List.Version,
+                Is.EqualTo(office.Federation.State.List.Version).After(120_000, 100));
+            federation.Study.ApproveAgain(office.PathOf(hospital, "node.conf"));
+        }
 
         await federation.WhoSaysAsync(
             $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");

@@ -20,8 +20,14 @@ public static class JobCommands
     internal static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
-        var accepted = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Submit(signed, request.FilePath), cancel);
-        if (accepted is { WasNew: true, Notice: null })
+        var submit = new Scheduling.Submit(signed, PeerText.Safe(request.FilePath))
+        {
+            WithWeights = request.WithWeights,
+        };
+        await hub.ReadAheadAsync((reader, view) => ReadJob(reader, view, submit), cancel);
+        var accepted = await hub.AskAsync<Scheduling.Accepted>(submit, cancel);
+        var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
+        if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
         var document = new JsonObject
         {
@@ -30,7 +36,9 @@ public static class JobCommands
             ["new"] = accepted.WasNew,
             ["notice"] = accepted.Notice,
         };
-        if (!accepted.WasNew)
+        if (awaitsWeights)
+            document["awaitsWeights"] = true;
+        if (!accepted.WasNew && !awaitsWeights)
             return new OperatorReply(document, $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
         var notice = accepted.Notice is null ? "" : $" {accepted.Notice}";
         return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
@@ -41,6 +49,12 @@ public static class JobCommands
     /// <param name="job">The job's document, as 'job list' and 'job watch' print it.</param>
     public static ExitCode ChooseExitCode(JsonNode job) =>
         (bool?)job["refused"] == true ? ExitCode.Refused : ExitCode.Failed;
+
+    private static void ReadJob(RequestReader reader, Scheduling.View view, Scheduling.Submit submit)
+    {
+        if (view.Studies.FirstOrDefault(study => study.Hash == submit.Job.Study) is { } own)
+            reader.Read(own, submit.Job, submit.Where);
+    }
 
     // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)

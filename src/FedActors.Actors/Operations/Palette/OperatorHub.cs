@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Akka.Actor;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
@@ -27,8 +29,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // The database needs much longer for the weights of a large model than for anything else.
     private static readonly TimeSpan ModelPatience = TimeSpan.FromMinutes(10);
 
-    // The copies for all callers share this object.
+    // The copies for all callers share these objects.
     private readonly LastContact _last = new();
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = [];
+
+    /// <summary>The folder for uploads that are not checked yet.</summary>
+    public string Folder { get; init; } = Path.GetTempPath();
 
     /// <summary>Who has sent the command.</summary>
     public Caller Caller { get; init; } = Caller.Machine;
@@ -71,19 +77,36 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The job with this name, among those that the caller may see. Without a name: the job that trains, else
-    /// the first job that has not ended, else the last job.</summary>
+    /// the first job that has not ended, else the last job. Every command about one job begins here.</summary>
     /// <param name="name">STUDY.JOB, or only the name in the job's file.</param>
+    /// <exception cref="FaultException">FA-7093: there is no such job. FA-8121: the job is older than the researcher's
+    /// key, and the officers have not approved the key.</exception>
     public async Task<Scheduling.JobView> JobAsync(string? name, CancellationToken cancel)
     {
-        var jobs = (await ViewAsync(cancel)).Jobs;
-        var found = name is not null
-            ? FindJob(jobs, name)
-            : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
-                ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
-        return found ?? throw new FaultException(new Fault(FaultNumber.UnknownJob,
-            name is null ? "There is no job." : $"There is no job named '{name}'.", "",
-            jobs.IsEmpty ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
-                : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
+        var job = ChooseJob((await ViewAsync(cancel)).Jobs, name);
+        if (!Caller.MayReadResults || job.Job.CheckReader(Caller.Key) is null)
+            return job;
+        // The hub hears of an approval only when it asks the hospitals.
+        await AskAsync<Scheduling.Studies>(new Scheduling.StudiesWanted(), cancel);
+        job = ChooseJob((await ViewAsync(cancel)).Jobs, job.Job.Name);
+        return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(ExitCode.Refused, closed) : job;
+    }
+
+    /// <summary>Reads a new study or job before the scheduler gets it, so that the scheduler never waits for a long
+    /// text. The scheduler reports the faults.</summary>
+    public async Task ReadAheadAsync(Action<RequestReader, Scheduling.View> read, CancellationToken cancel)
+    {
+        var view = await CurrentViewAsync(cancel);
+        if (view.Reader is not { } reader)
+            return;
+        try
+        {
+            await TakeTurnAsync("read", () => Task.Run(() => read(reader, view), cancel), cancel);
+        }
+        catch (FaultException)
+        {
+            // The reader remembers the faults.
+        }
     }
 
     /// <summary>A job's rounds. Only a researcher gets their figures.</summary>
@@ -120,13 +143,29 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public Task<BlobProtocol.Found> ReadModelAsync(string job, CancellationToken cancel) =>
         AskAsync<BlobProtocol.Found>(new Scheduling.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
 
-    /// <summary>Stores the weights that a job will start from.</summary>
-    public async Task KeepStartAsync(Digest name, ImmutableArray<byte> weights, CancellationToken cancel)
-    {
-        // A hub that does not answer at all must not keep the operator waiting for long.
-        await CurrentViewAsync(cancel);
-        await AskAsync<BlobProtocol.Stored>(new Scheduling.KeepStart(name, weights), ModelPatience, cancel);
-    }
+    /// <summary>Stores the weights that a submitted job waits for. They pass through a file, not through memory.
+    /// </summary>
+    /// <param name="length">The number of bytes that the sender announces.</param>
+    /// <exception cref="FaultException">FA-8129: the job does not wait for these weights.</exception>
+    public Task KeepStartAsync(string name, Stream weights, long? length, CancellationToken cancel) =>
+        TakeTurnAsync("upload", async () =>
+        {
+            var job = (await JobAsync(name, cancel)).Job;
+            if (job.CheckUpload() is { } unwanted)
+                throw new FaultException(unwanted);
+            if (length != job.UploadBytes)
+                throw RefuseWeights($"The job's weights have {job.UploadBytes} bytes, but the upload has not.");
+            await using var file = NamelessFile.Create(Folder);
+            await weights.CopyToAsync(file, cancel);
+            file.Position = 0;
+            if (new Digest(await SHA256.HashDataAsync(file, cancel)) != job.GivenStart)
+                throw RefuseWeights("The weights do not have the SHA-256 that the job names.");
+            file.Position = 0;
+            // The store reads the file, so the file must stay open even if the sender leaves.
+            var keep = new Scheduling.KeepStart(job.Name, file);
+            await AskAsync<BlobProtocol.Stored>(keep, ModelPatience, CancellationToken.None);
+            await AskAsync<Scheduling.Accepted>(new Scheduling.StartKept(job.Name), CancellationToken.None);
+        }, cancel);
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
     public async Task<JobProtocol.RoundStatus?> RoundAsync(Scheduling.JobView job, CancellationToken cancel)
@@ -139,6 +178,36 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
     public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Patience, cancel);
+
+    private static FaultException RefuseWeights(string what) => new(new Fault(
+        FaultNumber.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
+
+    // A person's costly commands of one kind run one after the other. So she cannot take all processors or much disk.
+    private async Task TakeTurnAsync(string kind, Func<Task> work, CancellationToken cancel)
+    {
+        var turn = _turns.GetOrAdd($"{kind} {Caller.Name}", _ => new SemaphoreSlim(1));
+        await turn.WaitAsync(cancel);
+        try
+        {
+            await work();
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+
+    private static Scheduling.JobView ChooseJob(ImmutableArray<Scheduling.JobView> jobs, string? name)
+    {
+        var found = name is not null
+            ? FindJob(jobs, name)
+            : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
+                ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
+        return found ?? throw new FaultException(new Fault(FaultNumber.UnknownJob,
+            name is null ? "There is no job." : $"There is no job named '{name}'.", "",
+            jobs.IsEmpty ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
+                : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
+    }
 
     private static Scheduling.JobView? FindJob(ImmutableArray<Scheduling.JobView> jobs, string name)
     {

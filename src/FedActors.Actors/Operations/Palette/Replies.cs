@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -19,5 +20,6 @@ internal static class Replies
         return new OperatorReply(new JsonObject { [key] = name, ["new"] = wasNew }, wasNew ? changed : unchanged);
     }
 
-    public static string ReasonOrDefault(string? reason) => string.IsNullOrEmpty(reason) ? "No reason given." : reason;
+    public static string ReasonOrDefault(string? reason) =>
+        string.IsNullOrEmpty(reason) ? "No reason given." : PeerText.Safe(reason);
 }

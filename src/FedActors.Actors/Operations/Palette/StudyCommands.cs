@@ -21,6 +21,7 @@ internal static class StudyCommands
         OperatorHub hub, ProposeStudy request, CancellationToken cancel)
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
+        await hub.ReadAheadAsync((reader, _) => reader.Check(study), cancel);
         var (name, wasNew) = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Propose(study), cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
         shown.Document["new"] = wasNew;

@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Hub;
+
+/// <summary>
+/// Reads the studies and jobs that people send to a hub. Reading can take seconds, so a command reads its request on
+/// its own thread first. The scheduler then gets the plan or the faults at once. The reader remembers them only as long
+/// as the request exists, so a refused request leaves nothing in memory. Thread-safe.
+/// </summary>
+public sealed class RequestReader(JobReader read, AnalysisFactory analyses)
+{
+    private readonly ConditionalWeakTable<SignedStudy, Lazy<ImmutableArray<Fault>>> _studies = [];
+    private readonly ConditionalWeakTable<SignedJob, Lazy<JobPlan>> _jobs = [];
+
+    /// <summary>Checks a study and its planned jobs.</summary>
+    /// <exception cref="FaultException">The study has faults, or its hospitals cannot carry out a job.</exception>
+    public void Check(SignedStudy study)
+    {
+        if (_studies.GetValue(study, _ => new(() => FindMisfits(study))).Value is [_, ..] faults)
+            throw new FaultException(faults);
+    }
+
+    /// <summary>Reads a job of this study.</summary>
+    /// <param name="where">The job's file, for faults.</param>
+    /// <exception cref="FaultException">The job has faults, or exceeds the study.</exception>
+    public JobPlan Read(SignedStudy study, SignedJob job, string where) =>
+        _jobs.GetValue(job, _ => new(() => new StudyReader(read, analyses).ReadJob(study, job.Text, where).Plan)).Value;
+
+    // The faults of the first planned job that the study's hospitals cannot carry out.
+    private ImmutableArray<Fault> FindMisfits(SignedStudy study)
+    {
+        foreach (var job in new StudyReader(read, analyses).ReadPlanned(study))
+        {
+            var faults = PlanCheck.FindFaults(job.Plan, study.Plan.Hospitals, $"job {job.Plan.ShortName}").ToList();
+            if (faults.Count > 0)
+                return [.. faults];
+        }
+        return [];
+    }
+}

@@ -1,0 +1,170 @@
+using System.Text.Json;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+using FedActors.Officer;
+
+namespace FedActors.Hosting.Tests;
+
+/// <summary>An approval holds for keys, and a model belongs to the people who may read its job.</summary>
+public sealed class NewKeyTests : StudyFixture
+{
+    private const string Person = "researcher-1";
+
+    [Test]
+    public async Task A_persons_new_key_gets_no_older_result_and_no_job_until_each_officer_has_approved_it()
+    {
+        var hub = await StartAsync();
+        Propose("model", "");
+        ApproveEverywhere();
+        Research($"job run {In("model.conf")} --study trial --out {In("model")}");
+        var snapshot = Officer("paris").Glance("trial").Study.Approval!.Snapshot;
+        Federation.WriteJob("further", "start-from = model");
+        string[] reading =
+        [
+            "job export trial.model", "job show trial.model", "job watch trial.model", "rounds list --job trial.model",
+            $"job submit {In("further.conf")} --study trial",
+        ];
+
+        var logged = LogLine.Of(hub.System, $"New keys: {Person}");
+        var other = ReplaceKey(Person, "other");
+        await logged;
+
+        Assert.That(() => Run(other, "study list"), Is.EqualTo("0").After(60_000, 50));
+        Assert.That(() => ListAnswersAs(other), Is.EqualTo("pending pending pending").After(60_000, 50));
+        Assert.That(reading.Select(command => Run(other, command)), Is.All.EqualTo("2 FA-8121"));
+        Assert.That(Run(null, $"study approve trial --config {NodeOf("paris")}"), Is.EqualTo("2 FA-8121"));
+        ApproveNewKeys("berlin");
+        ApproveNewKeys("madrid");
+        Assert.That(Run(other, reading[0]), Is.EqualTo("2 FA-8121"));
+
+        ApproveNewKeys("paris");
+
+        Assert.That(reading.Select(command => Run(other, command)), Is.All.EqualTo("0"));
+        Assert.That(Officer("paris").Glance("trial").Study.Approval!.Snapshot, Is.EqualTo(snapshot));
+        await Federation.StopAsync("paris");
+        await Federation.StopAsync("hub");
+        await Federation.StartHub("");
+        Assert.That(Run(other, reading[0]), Is.EqualTo("0"), "The hub's journal keeps the approval.");
+    }
+
+    [Test]
+    public async Task A_running_job_waits_after_a_hospitals_new_key_and_goes_on_after_one_approval_at_each_hospital()
+    {
+        var hub = await StartAsync();
+        Propose("long", "training.rounds = 100000, cohort { deadline = 5s, attempts = 1000 }");
+        ApproveEverywhere();
+        var running = LogLine.Of(hub.System, "Round 2 is committed");
+        Research($"job submit {In("long.conf")} --study trial");
+        await running;
+
+        await Federation.StopAsync("madrid");
+        ReplaceKey("madrid", "madrid");
+        await Federation.StartHospital("madrid");
+
+        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+        Assert.That(() => $"{Research("job show long")["reason"]}", Does.Contain("key of madrid").After(60_000, 50));
+        var continued = (int)Research("job show long")["committedRounds"]! + 1;
+        foreach (var hospital in SmallFederation.Hospitals)
+            ApproveNewKeys(hospital);
+        Assert.That(() => (int)Research("job show long")["committedRounds"]!, Is.AtLeast(continued).After(60_000, 50));
+    }
+
+    [Test]
+    public void A_renewed_certificate_and_the_keys_of_other_members_make_no_study_wait()
+    {
+        Office.Enrol(Role.Researcher, "sam");
+        Federation.Study.Approve(Federation.WriteHospital("paris"));
+
+        Office.Renew(Person, TimeSpan.FromDays(200));
+        Office.Renew("berlin", TimeSpan.FromDays(200));
+        Office.Federation.Revoke("madrid");
+        ReplaceKey("sam", "new-sam");
+
+        Assert.That(Officer("paris").Glance("study").Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void No_decision_accepts_a_key_that_the_officer_has_not_seen([Values] bool isWithdrawn)
+    {
+        Federation.Study.Approve(Federation.WriteHospital("paris"));
+        ReplaceKey(Person, "second");
+        if (isWithdrawn)
+            Officer("paris").Refuse("study", "A test.");
+        else
+            Assert.That(Officer("paris").Renew("study").Verdict, Is.EqualTo(Verdict.Pending));
+        var page = Officer("paris").Review("study");
+
+        ReplaceKey(Person, "third");
+
+        var node = NodeFile.Read(NodeOf("paris"));
+        var console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = page.Stamp() };
+        var shell = new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = page.NewKeysCode };
+        Assert.That(() => console.Approve("study"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8114"));
+        Assert.That(() => shell.Approve("study"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8121"));
+        var seen = Officer("paris").Review("study").Stamp();
+        console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = seen };
+        Assert.That(console.Approve("study", acceptsDifference: true).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public async Task A_job_names_a_model_by_its_hash_only_if_its_person_may_read_that_model()
+    {
+        var sam = Office.Enrol(Role.Researcher, "sam");
+        await StartAsync();
+        Propose("model", "");
+        ApproveEverywhere();
+        Research($"job run {In("model.conf")} --study trial --out {In("model")}");
+        File.WriteAllText(In("test.conf"), $$"""
+            job { name = test, analysis = validate, dataset = ward, model.from = model
+              {{SmallFederation.Dictionary}} }
+            """);
+        var text = JobSubmission.Of(File.ReadAllText(In("test.conf")), In("test.conf"), _ => default).Text;
+        File.WriteAllText(In("hash.conf"), text);
+        var study = File.ReadAllText(In("study.conf")).Replace("trial", "own", StringComparison.Ordinal);
+        File.WriteAllText(In("own.conf"), study.Replace(Person, "sam", StringComparison.Ordinal));
+        Assert.That(Run(sam, $"study propose {In("own.conf")}"), Is.EqualTo("0"));
+
+        Assert.That(Run(sam, $"job submit {In("hash.conf")} --study own"), Is.EqualTo("2 FA-4008"));
+        Assert.That(Run(Office.Researcher, $"job submit {In("hash.conf")} --study trial"), Is.EqualTo("0"));
+        // Whoever has got the model's folder can read the model.
+        Assert.That(Run(sam, $"job submit {In("test.conf")} --study own"), Is.EqualTo("0"));
+
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            foreach (var decision in (string[])["own", "own --job test", "trial --job test"])
+                Assert.That(() => Run(null, $"study approve {decision} --config {NodeOf(hospital)}"),
+                    Is.EqualTo("0").After(60_000, 50));
+        }
+        // A job's first round opens only after the hub has loaded its weights.
+        foreach (var person in (string[])[sam, Office.Researcher])
+            Assert.That(() => (int)Ask($"job show test --identity {person}")["committedRounds"]!,
+                Is.Positive.After(60_000, 50));
+    }
+
+    // Returns the identity folder with the new key.
+    private string ReplaceKey(string member, string site)
+    {
+        Office.ReplaceKey(member, site);
+        Office.Local.Publish([site, "hub", .. SmallFederation.Hospitals]);
+        if (member != Person)
+            Office.Local.Publish(Person);
+        return Office.IdentityOf(site);
+    }
+
+    private DataOfficer Officer(string hospital) =>
+        new(NodeFile.Read(NodeOf(hospital)), "officer", TimeProvider.System);
+
+    // Runs the command that the page prints.
+    private void ApproveNewKeys(string hospital)
+    {
+        var page = Decide(hospital, "show trial").Deserialize<ApprovalPage>(JsonSerializerOptions.Web)!;
+        Assert.That(page.Verdict, Is.EqualTo("pending"));
+        Assert.That(page.Sections[0].Paragraphs, Has.One.Contains("has got a new key"));
+        Ask(page.Sections[^1].Paragraphs[0].Trim()["fedactors ".Length..]);
+    }
+
+    private static string ListAnswersAs(string identity) => string.Join(' ',
+        Ask($"study show trial --identity {identity}")["hospitals"]!.AsArray().Select(one => $"{one!["answer"]}"));
+}
