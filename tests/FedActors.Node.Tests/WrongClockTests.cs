@@ -88,7 +88,10 @@ public sealed class WrongClockTests : IAsyncDisposable
         var study = _federation.Study.Signed;
         var lastDay = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(daysLeft);
         study = study with { Plan = study.Plan with { Ends = lastDay } };
-        new StudyBookFile(plan.Data).Write(_ => new StudyEvent.StudyReceived(earlier.GetUtcNow(), study));
+        using var berlin = _federation.Office.Open("berlin");
+        var keys = MemberKey.List(study.Plan, berlin.Roster);
+        var received = new StudyEvent.StudyReceived(earlier.GetUtcNow(), study) { Keys = keys };
+        new StudyBookFile(plan.Data).Write(_ => received);
         new DataOfficer(plan, "officer", earlier).Approve(study.Plan.Name);
         return plan;
     }

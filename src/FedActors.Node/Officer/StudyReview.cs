@@ -41,7 +41,7 @@ public sealed record StudyReview(
     public Verdict Verdict => HasApproval && !NewKeys.IsEmpty ? Verdict.Pending : Study.FindVerdict(Now);
 
     /// <summary>Whether the study is approved, but the file of its snapshot is gone.</summary>
-    public bool LacksSnapshot => Verdict == Verdict.Approved && !HoldsSnapshot;
+    public bool LacksSnapshot => HasApproval && !HoldsSnapshot;
 
     /// <summary>Whether the study has ended by this machine's clock, but its snapshot is still here.</summary>
     public bool KeepsSnapshot => Verdict == Verdict.Ended && HoldsSnapshot;
