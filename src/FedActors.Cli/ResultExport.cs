@@ -1,7 +1,6 @@
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Studies;
 using FedActors.Simulation.Results;
 

@@ -210,7 +210,9 @@ public sealed class BackupTests : StudyFixture
     private async Task<string> ProposeOpenlyAsync(string job)
     {
         await Federation.Study.ProposeAsync();
-        return Federation.WriteJob(job);
+        var file = Federation.WriteJob(job);
+        Federation.Study.ApproveTraining(file);
+        return file;
     }
 
     private async Task StartWithLedgersAsync()

@@ -10,7 +10,6 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
-using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;

@@ -13,6 +13,7 @@ using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
+using FedActors.Data.Programs;
 using FedActors.Officer;
 using FedActors.Simulation.Rehearsals;
 
@@ -32,6 +33,10 @@ public sealed class OpenStudy(
     private const int UnplannedJobs = 1000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, SignedJob> _trainings = [];
+    private readonly HashSet<string> _dataFolders = [];
 
     public string Name => name;
 
@@ -56,6 +61,28 @@ public sealed class OpenStudy(
         var received = new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) { Keys = ListKeys() };
         book.Write(known => known.FindStudy(name) is null ? received : null);
         ApproveAgain(nodeFile);
+        lock (_gate)
+        {
+            _dataFolders.Add(node.Data);
+            WriteDecisions();
+        }
+    }
+
+    /// <summary>
+    /// No allowance covers training without noise. So the officers approve such a job before it arrives, also at
+    /// hospitals that start later. Only a test that submits the job by other means must call this.
+    /// </summary>
+    public void ApproveTraining(string jobFile)
+    {
+        try
+        {
+            var submission = JobSubmission.Of(JobSubmission.ReadText(jobFile), jobFile, ProgramFiles.DigestOf);
+            ApproveText(submission.Reading(dataset, jobFile).Text);
+        }
+        catch (FaultException)
+        {
+            // The test expects the submission to report this fault.
+        }
     }
 
     /// <summary>Approves the study for the keys in the hospital's members file.</summary>
@@ -76,6 +103,7 @@ public sealed class OpenStudy(
     public async Task SubmitAsync(string jobFile)
     {
         await ProposeAsync();
+        ApproveTraining(jobFile);
         await SendAsync((hub, terminal) =>
             new Researcher(hub, terminal).SubmitAsync(name, jobFile, text: null, CancellationToken.None));
     }
@@ -85,8 +113,39 @@ public sealed class OpenStudy(
     /// </summary>
     public Scheduling.Submit SignJob(string jobFile)
     {
+        ApproveTraining(jobFile);
+        return new(SignText(File.ReadAllText(jobFile)), jobFile);
+    }
+
+    private SignedJob SignText(string text)
+    {
         using var person = office.Open(LocalFederation.Researcher);
-        return new(SignedJob.Sign(Signed.Hash, File.ReadAllText(jobFile), person.Name, person.SiteKey), jobFile);
+        return SignedJob.Sign(Signed.Hash, text, person.Name, person.SiteKey);
+    }
+
+    private void ApproveText(string text)
+    {
+        var plan = FederationJob.Parse(text, "job.conf").Within(name);
+        lock (_gate)
+        {
+            if (plan.TrainsWithoutNoise && _trainings.TryAdd(plan.Name, SignText(text)))
+                WriteDecisions();
+        }
+    }
+
+    private void WriteDecisions()
+    {
+        foreach (var book in _dataFolders.Where(Directory.Exists).Select(folder => new StudyBookFile(folder)))
+        {
+            foreach (var (job, signed) in _trainings.Where(_ => book.Read().FindStudy(name) is not null))
+            {
+                var now = DateTimeOffset.UtcNow;
+                book.Write(known => known.FindJob(job) is null ? new StudyEvent.JobReceived(now, job, signed) : null);
+                book.Write(known => known.FindJob(job)!.Decision is null
+                    ? new StudyEvent.JobDecided(now, job, "officer", IsApproved: true, "")
+                    : null);
+            }
+        }
     }
 
     // The hospital's own members file may be older than the office's.

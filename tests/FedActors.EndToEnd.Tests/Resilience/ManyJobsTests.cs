@@ -228,8 +228,12 @@ public sealed class ManyJobsTests
         public JsonNode Ask(params string[] command) =>
             RunCommand([.. command, "--identity", Processes.Office.Researcher]);
 
-        public void Submit(string job, string keys) =>
-            Ask("job", "submit", Processes.WriteJob(job, keys), "--study", OpenStudy.Usual);
+        public void Submit(string job, string keys)
+        {
+            var file = Processes.WriteJob(job, keys);
+            Processes.Study.ApproveTraining(file);
+            Ask("job", "submit", file, "--study", OpenStudy.Usual);
+        }
 
         /// <summary>Returns the exit code of <c>job run</c>.</summary>
         public int Run(string file) => Fedactors.RunHere("job", "run", file, "--study", OpenStudy.Usual,
