@@ -66,6 +66,16 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Cor
     },
 }));
 
+// Deals the stroke trial and the biopsies to hospitals 200 times, and counts the findings of the checks.
+Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "FalseAlarmTests",
+    Loggers = { "console;verbosity=detailed" },
+    EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
+}));
+
 // Writes the job settings into hocon/reference.conf, and the commands into docs/commands.md.
 Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
 {

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
@@ -17,13 +18,15 @@ public static class AnalysisCatalog
     /// <inheritdoc cref="AnalysisFactory"/>
     public static IAnalysis Create(JobPlan job)
     {
-        // Each analysis begins with the count of its groups: CountGroups or CountCohort.
+        // Each analysis without noise begins with the same two parts: CountCohort and CheckHospitals.
         if (job.HasOwnSettings)
             return new Sequence(ListOwnParts(job));
         var groups = new CountGroups(job);
+        IAnalysis[] first =
+            job.Privacy.Mode == PrivacyMode.Off ? [groups, new CheckHospitals(job, groups.Cohort)] : [groups];
         if (job.Analysis == JobPlan.Train)
-            return new Sequence(ListTrainingParts(job, groups.PlanIn).Prepend(groups));
-        return new Sequence(groups, new DescribePatients(job, groups.PlanIn));
+            return new Sequence([.. first, .. ListTrainingParts(job, groups.PlanIn)]);
+        return new Sequence([.. first, new DescribePatients(job, groups.PlanIn)]);
     }
 
     /// <exception cref="FaultException">The job names no known analysis.</exception>
@@ -104,7 +107,7 @@ public static class AnalysisCatalog
     private static IEnumerable<IAnalysis> ListExactTests(JobPlan job, Func<State, JobPlan> planIn)
     {
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
-        yield return new CountPatients(job, planIn);
+        yield return new TabulatePatients(job, planIn);
         // For a job with neither, EvaluateModel says why nothing was tested.
         if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
             yield return new EvaluateModel(planIn);

@@ -12,7 +12,7 @@ internal static class PaperText
     public static void Print(IAnsiConsole console, JobResult result)
     {
         console.WriteLine($"{ResultText.Count(result.Patients?.Used)} patients of "
-            + $"{ResultText.Plural(result.Hospitals.Length, "hospital")}");
+            + $"{ResultText.Plural(result.CountHospitals(), "hospital")}");
         if (result.Formula is { } formula)
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
@@ -41,6 +42,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     {
         using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
         var patients = Read(job, snapshots.Open(snapshot));
+        if (job.Privacy.Mode != PrivacyMode.Off)
+            OwnChecks.Run(job, patients);
         var open = await trainers.Jobs.AddAsync(job, (ChosenTrainer)patients.Trainer);
         return patients with { Close = open.CloseAsync };
     }
@@ -59,15 +62,30 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         if (PreparedTable.Missing(filter.Columns, snapshot.Table) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
         var own = snapshot.HoldOut(job.Evaluation.HeldOut).Select(filter.Apply, snapshot.Table.Keep(columns));
-        var tables = new TabularTrainer(own.Train, own.Test, log, snapshot.Source.Query);
+        var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
         var trainer = trainers.Open(job, tables, () => PatientFolder.Create(job, own.Train, own.Test, snapshot.Source));
         return new JobPatients(own.Train, own.Test, trainer)
         {
             Excluded = own.Excluded,
             WantsAdvice = true,
+            OnFinding = finding => KeepFinding(job, finding),
             OnTested = (plan, weights, rows) =>
                 KeepTest(plan, weights, rows, isHeldOut: job.IsSum || own.Test.Count > 0),
         };
+    }
+
+    // Only a hospital with a finding writes. So a failure must change nothing that the hub can see.
+    private void KeepFinding(JobPlan job, OwnFinding finding)
+    {
+        try
+        {
+            if (snapshots.KeepFinding(job.Name, finding))
+                log($"Job {job.Name} found a difference in this hospital's data: {finding.Text} See the console.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            log($"Job {job.Name}: {finding.Text} The details are not kept: {e.GetType().Name}.");
+        }
     }
 
     // A failure here may depend on the patients. So it must change nothing that the hub can see.

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using FedActors.Analyses.Tables;
 using FedActors.Analyses.Validation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -65,21 +66,25 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     /// <summary>Keeps how a job's final model does on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void KeepTest(string job, OwnTest test) =>
-        WriteFile(NameTest(job), writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(test, ResultJson.Compact)));
+    public void KeepTest(string job, OwnTest test) => WriteJson(NameTest(job), test);
 
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
-    public OwnTest? FindTest(string job)
+    public OwnTest? FindTest(string job) => ReadJson<OwnTest>(NameTest(job));
+
+    /// <summary>Keeps what a job's checks have found in this hospital's data.</summary>
+    /// <returns>Whether the finding is new.</returns>
+    /// <exception cref="IOException">The folder cannot be written.</exception>
+    public bool KeepFinding(string job, OwnFinding finding)
     {
-        try
-        {
-            return JsonSerializer.Deserialize<OwnTest>(File.ReadAllBytes(NameTest(job)), ResultJson.Compact);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            return null;
-        }
+        var known = ListFindings(job);
+        if (known.Contains(finding))
+            return false;
+        WriteJson(NameFindings(job), known.Append(finding));
+        return true;
     }
+
+    /// <summary>Empty if the job has found nothing here.</summary>
+    public IReadOnlyList<OwnFinding> ListFindings(string job) => ReadJson<OwnFinding[]>(NameFindings(job)) ?? [];
 
     /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
@@ -145,6 +150,23 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     private string Name(Digest hash, string kind) => Path.Combine(folder.Path, $"{hash}.{kind}");
 
     private string NameTest(string job) => Path.Combine(folder.Path, $"{job}.test.json");
+
+    private string NameFindings(string job) => Path.Combine(folder.Path, $"{job}.findings.json");
+
+    private void WriteJson<T>(string path, T content) =>
+        WriteFile(path, writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(content, ResultJson.Compact)));
+
+    private static T? ReadJson<T>(string path) where T : class
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<T>(File.ReadAllBytes(path), ResultJson.Compact);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            return null;
+        }
+    }
 
     private void Publish(Draft draft)
     {

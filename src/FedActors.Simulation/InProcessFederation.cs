@@ -236,7 +236,7 @@ public sealed class InProcessFederation : IAsyncDisposable
 
         private static FaultException Explain(Fault fault, string ledgers)
         {
-            if (fault.Number is FaultNumber.GroupTooSmall or FaultNumber.TableTooLarge)
+            if (fault.Number is FaultNumber.GroupTooSmall or FaultNumber.TableTooLarge or FaultNumber.CohortBelowPolicy)
                 return new FaultException(ExitCode.Refused, fault);
             if (fault.Number.IsRefusal())
                 return new FaultException(ExitCode.Refused, fault with { Where = ledgers, Fix = FixOfLedgers });

@@ -32,13 +32,12 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         var work = Directory.CreateTempSubdirectory("fedactors-");
         try
         {
-            var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital, IHospitalData (one) =>
-                new JobPatients(
-                    one.Train, one.Test, CreateTrainer(opened, one, work.FullName, Note))
-                { Excluded = one.Excluded });
+            var findings = new FindingNotes();
+            var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital,
+                IHospitalData (one) => findings.Watch(one, CreateTrainer(opened, one, work.FullName, Note)));
             var finished = await InProcessFederation.AnalyseAsync(
                 plan, AnalysisCatalog.Create, hospitals, start: opened.Start, cancel: cancel);
-            return new SimulatedAnalysis(finished.Result, opened.Source.Story, [.. notes]);
+            return new SimulatedAnalysis(finished.Result, opened.Source.Story, [.. notes, .. findings.List()]);
         }
         finally
         {

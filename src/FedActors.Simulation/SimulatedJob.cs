@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Numerics;
 using FedActors.Actors.Configuration;
 using FedActors.Analyses;
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Formulas;
@@ -32,7 +33,7 @@ namespace FedActors.Simulation;
 public sealed record SimulatedJob(
     JobPlan Plan, PatientSource Source, Cohort Cohort, FederatedData Data, ImmutableArray<string> Notes)
 {
-    private const int MostDifferences = 5;
+    private const int MostCopies = 5;
 
     /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
     public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(one => one.Hospital)];
@@ -126,7 +127,9 @@ public sealed record SimulatedJob(
         faults.AddRange(PlanCheck.Faults(plan, patients, plan.UpdateLength, path));
         if (faults.Count > 0)
             throw new FaultException(faults);
-        notes.AddRange(DifferencesOf(cohort, WithTime(preparation, cohort), plan.Privacy.Mode != PrivacyMode.Off));
+        notes.AddRange(FindCopies(cohort, preparation).Take(MostCopies));
+        if (plan.Privacy.Mode != PrivacyMode.Off)
+            notes.AddRange(CheckAlone(plan, cohort));
         int[] trained = [.. cohort.Hospitals.SelectMany(one => one.Train.Rows)];
         notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(cohort.Table, trained, trained)));
         notes.AddRange(ColumnChecks.OutOfRange(preparation, cohort.Table));
@@ -171,43 +174,20 @@ public sealed record SimulatedJob(
         }
     }
 
-    private static IEnumerable<string> DifferencesOf(Cohort cohort, Preparation preparation, bool hasNoise)
-    {
-        var rows = cohort.Hospitals.Sum(one => (long)one.Train.Rows.Length);
-        var all = cohort.Hospitals.AsParallel().AsOrdered().SelectMany(one =>
-            PreparationStatistics.Differences(preparation, one.Train, rows, hasNoise).Concat(CopiesIn(one.Train))
-                .Select(note => $"{one.Hospital}: {note}"))
-            .ToList();
-        return all.Count <= MostDifferences ? all : all.Take(MostDifferences)
-            .Append($"{all.Count - MostDifferences:#,0} more columns of single hospitals differ from the others.");
+    private static IEnumerable<string> FindCopies(Cohort cohort, Preparation preparation) =>
+        from hospital in cohort.Hospitals
+        from input in preparation.Inputs
+        let own = hospital.Train
+        let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, preparation.Target, own.Table, own.Rows)
+        where why is not null
+        select $"{hospital.Hospital}: '{input.Column}' {why}. If so, leave the column out.";
 
-        IEnumerable<string> CopiesIn(Records own) =>
-            from input in preparation.Inputs
-            let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, preparation.Target, own.Table, own.Rows)
-            where why is not null
-            select $"'{input.Column}' {why}. If so, leave the column out.";
-    }
-
-    // Compares the times of survival as if they were an input.
-    private static Preparation WithTime(Preparation preparation, Cohort cohort)
+    private static List<string> CheckAlone(JobPlan plan, Cohort cohort)
     {
-        double[] times = preparation.Target.Time.Length == 0 ? [] :
-        [
-            .. cohort.Hospitals.SelectMany(one => one.Train.Rows)
-                .Select(cohort.Table.Find(preparation.Target.Time)!.Number).Where(time => time >= 0),
-        ];
-        if (times.Length == 0)
-            return preparation;
-        var mean = times.Average();
-        return preparation with
-        {
-            Inputs = preparation.Inputs.Add(new InputPlan(preparation.Target.Time)
-            {
-                Kind = ColumnKind.Number,
-                Centre = mean,
-                Scale = Math.Sqrt(times.Average(time => (time - mean) * (time - mean))),
-            }),
-        };
+        var findings = new FindingNotes();
+        foreach (var own in cohort.Hospitals)
+            OwnChecks.Run(plan, findings.Watch(own, new TabularTrainer(own.Train, own.Test)));
+        return findings.List();
     }
 
     /// <summary>Describes the patients of all hospitals together.</summary>
@@ -230,13 +210,11 @@ public sealed record SimulatedJob(
             Start = null,
         };
         DefaultLimits.Check(counting, options.JobFile, notes);
-        var result = Analyse(SimulatedAnalysis.SimplifyMasks(counting, cohort), AnalysisCatalog.Create, cohort).Result;
+        var findings = new FindingNotes();
+        var simplified = SimulatedAnalysis.SimplifyMasks(counting, cohort);
+        var result = Analyse(simplified, AnalysisCatalog.Create, cohort, findings).Result;
         notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
-        var described = PublishedStatistics.Read(result);
-        // On real nodes, each hospital finds these differences in its own log.
-        var pooled = described.Columns.Where(column => column is { IsBinary: false, Deviation: > 0 }).Select(column =>
-            new InputPlan(column.Column) { Kind = ColumnKind.Number, Centre = column.Mean, Scale = column.Deviation });
-        notes.AddRange(DifferencesOf(cohort, new Preparation([.. pooled], new TargetPlan()), hasNoise: false));
+        notes.AddRange(findings.List());
         if (cohort.OfNoHospital.Count > 0)
             notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
         return new DescribedPatients(result, source.Story, IsSimulation: true) { Notes = notes };
@@ -379,8 +357,9 @@ public sealed record SimulatedJob(
     {
         if (plan.Model.IsDecided && plan.Privacy.Mode != PrivacyMode.Off)
             return plan;
-        var finished = Analyse(WithoutMasks(plan) with { Start = null }, CreatePreparation, cohort);
-        notes.AddRange(finished.Result.Warnings.Select(warning => warning.Text));
+        var finished = Analyse(WithoutMasks(plan) with { Start = null }, CreatePreparation, cohort, new());
+        var changes = finished.Result.Warnings.Where(warning => warning.Code == FaultNumber.InputsChanged.Code());
+        notes.AddRange(changes.Select(warning => warning.Text));
         return new PrepareInputs(plan, new CountGroups(plan).PlanIn).PlanIn(finished.State);
     }
 
@@ -390,13 +369,11 @@ public sealed record SimulatedJob(
         return new Sequence(groups, new PrepareInputs(job, groups.PlanIn));
     }
 
-    private static JobProtocol.JobFinished Analyse(JobPlan plan, AnalysisFactory analyses, Cohort cohort)
+    private static JobProtocol.JobFinished Analyse(
+        JobPlan plan, AnalysisFactory analyses, Cohort cohort, FindingNotes findings)
     {
-        var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital,
-            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test))
-            {
-                Excluded = one.Excluded,
-            });
+        var hospitals = cohort.Hospitals.ToDictionary(
+            one => one.Hospital, IHospitalData (one) => findings.Watch(one, new TabularTrainer(one.Train, one.Test)));
         return InProcessFederation.AnalyseAsync(SimulationRun.WithLongDeadlines(plan), analyses, hospitals)
             .GetAwaiter().GetResult();
     }

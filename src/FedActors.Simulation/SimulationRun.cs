@@ -95,11 +95,9 @@ public static class SimulationRun
             ? job.Trainers
             : job.ProgramsIn(folder.Trainers, observer.Note, fault => failure.TrySetException(fault));
         var rows = job.Cohort.Hospitals.ToDictionary(one => one.Hospital);
-        var hospitals = trainers.ToDictionary(pair => pair.Key,
-            IHospitalData (pair) => new JobPatients(rows[pair.Key].Train, rows[pair.Key].Test, pair.Value)
-            {
-                Excluded = rows[pair.Key].Excluded,
-            });
+        var findings = new FindingNotes();
+        var hospitals = trainers.ToDictionary(
+            pair => pair.Key, IHospitalData (pair) => findings.Watch(rows[pair.Key], pair.Value));
         var federation = InProcessFederation.Start(
             unhurriedPlan, AnalysisCatalog.Create, hospitals, storage, comparison.TestPatients, privacy);
         ImmutableArray<RoundRecord> records;
@@ -141,8 +139,7 @@ public static class SimulationRun
             ? await (comparing ?? comparison.TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(data);
         var summary = RunMetrics.SummaryOf(job, file, trial, threshold, records, model, others, privacy);
-        var remarks = summary.Federated.Contradicting(summary.Alone.ByHospital).Union(SwappedTargets(job, file))
-            .Select(hospital => $"{hospital}: {HospitalChecks.SwappedTarget}").ToList();
+        var remarks = findings.List();
         if (answers is not null && double.IsNaN(summary.Federated.Main ?? double.NaN))
             remarks.Add($"The {NameMainMetric(plan)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.");
@@ -243,13 +240,6 @@ public static class SimulationRun
     }
 
     private static string NameMainMetric(JobPlan plan) => MetricInfo.Of(plan.ListMetrics()[0]).Name;
-
-    // A hospital's node makes the same check.
-    private static IEnumerable<string> SwappedTargets(SimulatedJob job, TrainedModel trained) =>
-        job.Program is not null || job.Plan.Privacy.Mode != PrivacyMode.Off ? [] : job.Data.Hospitals
-            .Where(one => HospitalChecks.IsWorseThanChance(
-                ModelCatalog.Create(trained.Model).Predict(trained.Weights.Parameters, one.Train)))
-            .Select(one => $"{one.Hospital}");
 
     // Hospitals of one process cannot go away. On a busy machine they may be slow, and must not drop out for that.
     internal static JobPlan WithLongDeadlines(JobPlan plan) => plan with

@@ -49,7 +49,7 @@ public sealed class JobResultTests
 
     [TestCase("train", 20, "40 rows of 20 patients: no value in the target 'sick'")]
     [TestCase("train", 3, "rows of fewer than 5 patients")]
-    [TestCase("describe", 20, "Some rows are left out")]
+    [TestCase("describe", 20, "40 rows of 20 patients: no value in the target 'sick'")]
     public void Lost_rows_of_patients_who_stay_are_named(string analysis, int patients, string says)
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i % 47 AS age, "
@@ -62,8 +62,8 @@ public sealed class JobResultTests
     [TestCase("i % 47", "inputs.x.transform = log", "FA-4094: Values of 0 or less in 'x'")]
     [TestCase("if(i = 7, NULL, i % 47)", "", "FA-4094: Missing values of 'x' were replaced by the mean")]
     [TestCase("if(i < 4, NULL, if(i % 7 < 5, 'a', 'b'))", "", "FA-4094: Missing values of 'x' count as the reference")]
-    [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: In 'x', some training values")]
-    [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4086: In 'x', the training values differ")]
+    [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: At 3 hospitals, 'x' has values that lie far from the rest")]
+    [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4108: At one hospital, 'x' lies far")]
     [TestCase("300 + i % 47", "inputs.x.centre = 0", null)]
     public void Filled_in_and_doubtful_values_reach_the_result(string column, string settings, string? says)
     {
@@ -71,7 +71,7 @@ public sealed class JobResultTests
             settings);
 
         Assert.That(string.Concat(Simulate(job).Warnings),
-            says is null ? Does.Not.Match("FA-4086|FA-4094") : Does.Contain(says));
+            says is null ? Does.Not.Match("FA-4086|FA-4094|FA-4108") : Does.Contain(says));
     }
 
     [TestCase("i < 4", false)]
@@ -237,7 +237,7 @@ public sealed class JobResultTests
         var (exit, output, error) = Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.Out);
 
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output + error, Does.Not.Contain("lie far from those"));
+        Assert.That(output + error, Does.Not.Contain("lies far from"));
     }
 
     [Test]

@@ -6,29 +6,6 @@ namespace FedActors.Reports.Tests;
 
 public sealed class ResultTextTests
 {
-    [TestCase(.7, 100, .4, true)]
-    [TestCase(.7, 100, .5, false)]
-    [TestCase(.7, 10, .4, false)]
-    [TestCase(.4, 100, .4, false)]
-    public void A_hospital_is_named_if_a_good_model_is_clearly_worse_than_chance_there(
-        double lowOverAll, int tested, double highThere, bool isNamed)
-    {
-        var metrics = new ComparedMetrics(new Metrics { N = tested });
-        var all = metrics with { AurocInterval = new Interval(lowOverAll, 1) };
-        var berlin = metrics with { Hospital = "berlin", AurocInterval = new Interval(0, highThere) };
-        Assert.That((all with { ByHospital = [berlin] }).Contradicting([]).Contains("berlin"), Is.EqualTo(isNamed));
-        Assert.That(all.Contradicting([berlin with { TrainedOn = 100 }]).Contains("berlin"), Is.EqualTo(isNamed));
-    }
-
-    [Test]
-    public void A_hospital_with_few_patients_is_not_named_for_a_bad_model_of_its_own()
-    {
-        var metrics = new ComparedMetrics(new Metrics { N = 4000 });
-        var all = metrics with { AurocInterval = new Interval(.8, .85) };
-        var own = metrics with { Hospital = "berlin", TrainedOn = 18, AurocInterval = new Interval(.27, .31) };
-        Assert.That(all.Contradicting([own]), Is.Empty);
-    }
-
     [Test]
     public void The_mean_of_figures_is_the_mean_of_each()
     {

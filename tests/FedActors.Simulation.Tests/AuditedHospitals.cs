@@ -49,6 +49,9 @@ internal sealed class AuditedHospitals : IDisposable
     /// <summary>Whether the policies say <c>training-without-noise = allow</c>.</summary>
     public bool AllowsTraining { get; set; } = true;
 
+    /// <summary>The policies' <c>minimum-cohort</c>.</summary>
+    public int MinimumCohort { get; set; } = 1;
+
     /// <summary>What the hospitals have answered in the last job, before masking. Training is not among it.</summary>
     public IReadOnlyList<Answer> Answers => [.. _answers];
 
@@ -89,8 +92,8 @@ internal sealed class AuditedHospitals : IDisposable
             hospitals[new HospitalId($"{name}")] = Load($"{name}", number);
         var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
         var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = AllowsTraining };
-        using var policies = SimulatedPrivacy.Open(
-            null, sizes, TimeProvider.System, (_, policy) => policy with { Updates = limits });
+        using var policies = SimulatedPrivacy.Open(null, sizes, TimeProvider.System,
+            (_, policy) => policy with { Updates = limits, MinimumCohort = MinimumCohort });
         return (await InProcessFederation.AnalyseAsync(job, AnalysisCatalog.Create, hospitals, policies)).Result;
     }
 

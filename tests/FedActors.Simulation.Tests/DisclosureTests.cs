@@ -190,7 +190,7 @@ public sealed class DisclosureTests : IDisposable
     {
         _hospitals.X = "range // 200";
         var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, "
-            + "rounds = 8 }";
+            + "rounds = 8 }, cohort.minimum = 1";
 
         var result = await _hospitals.RunAsync(job);
         var simulated = await SimulationRun.RunAsync(_hospitals.WriteJob(job), new Silence(), default);
@@ -199,6 +199,32 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(result.Metrics, Is.Not.Null);
         Assert.That(result.Warnings.Select(warning => warning.Code), Has.None.EqualTo(FaultNumber.NotFinite.Code()));
         Assert.That(simulated.Summary.WeightsSha256, Is.EqualTo(result.WeightsSha256));
+    }
+
+    // The first job ends by itself. The second one lowers its own limit, so the hospitals must refuse it.
+    [TestCase(3, "The filter on 'x' selects no patient")]
+    [TestCase(1, "refused")]
+    public void A_job_ends_after_the_count_if_fewer_hospitals_give_patients_than_the_policy_wants(int least, string says)
+    {
+        _hospitals.X = "range // 200";
+        _hospitals.MinimumCohort = 3;
+
+        var end = Fail("analysis = regression, family = binomial, formula = \"died ~ age\", where = \"x >= 1\"\n"
+            + $"cohort.minimum = {least}");
+
+        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 2 gave").And.Contain(says));
+        Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 3)));
+    }
+
+    [Test]
+    public void A_training_that_ends_on_small_groups_names_all_of_them()
+    {
+        _hospitals.X = "range < 4";
+        _hospitals.DeclaredX = Boolean;
+
+        var end = Fail("target = x, inputs = [age], where = \"age <= 96\"");
+
+        Assert.That(end.Message, Does.Contain("The filter excludes fewer").And.Contain("The target 'x' has"));
     }
 
     [Test]

@@ -100,11 +100,9 @@ public sealed class OwnTablesTests
             Assert.That(refused.Message, Does.Contain(text));
     }
 
-    [TestCase("if(hospital = 'h1', NULL, range % 17)", "h1: 'x' has no value for any patient")]
     [TestCase("if(range % 13 = 0, 9, range % 2)", "far from the rest")]
     [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
     [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "They count as 'I'")]
-    [TestCase("if(range % 10 = 0, NULL, (5 + range % 17) * if(hospital = 'h1', 10, 1))", "h1: The values of 'x' lie far")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
             Has.Some.Contain(says));
@@ -114,7 +112,7 @@ public sealed class OwnTablesTests
     {
         var options = MadeUp($"range % 41 AS age, (age + range % 23 > 31) != (hospital = 'h1' AND {isSwapped}) AS died");
         await SimulationRun.RunAsync(options with { Compares = false }, new Silence(), default);
-        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("h1: the outcomes contradict"),
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")).Contains("h1: The outcome"),
             Is.EqualTo(isSwapped));
     }
 
@@ -156,10 +154,9 @@ public sealed class OwnTablesTests
         Assert.That(run.Rounds[^1].Loss, Is.LessThan(Math.Log(2) - 0.02), "The model is no better than a coin.");
     }
 
-    [TestCase("(13 + hash(range, 1) % 50 / 10) * if(range % 3 = 1, 0.62, 1) AS hb", "h1: The values of 'hb' lie far")]
     [TestCase("hash(range, 1) % 2 + (range % 3 = 1)::int AS sex", "At h1, 'sex' has a value that no other hospital has")]
     [TestCase("if(range % 3 = 1, 'w', 'F') || range // 3 % 2 AS sex", "No other hospital has the values of 'sex' at h1")]
-    public void Training_and_statistics_name_a_hospital_with_its_own_unit_or_codes(string column, string says)
+    public void Training_and_statistics_name_a_hospital_with_its_own_codes(string column, string says)
     {
         var options = MadeUp($"hash(range) % 2 = 0 AS died, {column}");
         Assert.That(SimulatedJob.Load(options, default).Notes, Has.Exactly(1).Contains(says));

@@ -38,10 +38,6 @@ public sealed record ColumnDescription(
     [JsonIgnore]
     public long Unusual { get; init; }
 
-    /// <summary>Whether the numbers fall into two groups that lie far apart, as with two units.</summary>
-    [JsonIgnore]
-    public bool HasTwoScales { get; init; }
-
     // Quantiles come from the counts of records. All counts and shares come from the counts of patients.
     internal static ColumnDescription Of(
         Axis axis, ColumnSummary summary, ImmutableArray<long> records, ImmutableArray<long>[] recordsByTarget,
@@ -66,9 +62,6 @@ public sealed record ColumnDescription(
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = Histogram.QuantilesOf(axis, records),
                 Unusual = UnusualOf(axis, summary, records[..^1], all),
-                HasTwoScales = NumberChecks.HaveTwoScales([.. axis.Edges.Prepend(double.NegativeInfinity)
-                    .Zip(axis.Edges.Append(double.PositiveInfinity), records)
-                    .Where(bin => bin.Third > 0 && bin.First != 0)]),
                 Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Histogram.Quantile(axis, counts, .5))],
             };

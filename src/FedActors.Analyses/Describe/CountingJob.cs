@@ -27,11 +27,7 @@ public static class CountingJob
         var questions = ImmutableArray.CreateBuilder<Question>();
         questions.Add(PatientsQuestion.Everybody);
         // Counts how many of those patients have a target.
-        questions.Add(new PatientsQuestion(preparation)
-        {
-            Pooled = PooledOf(described, preparation.Target, summaries),
-            PooledRecords = records,
-        });
+        questions.Add(new PatientsQuestion(preparation));
         foreach (var question in PreparationStatistics.ColumnsOf(preparation))
             questions.Add(question);
         foreach (var input in described)
@@ -52,16 +48,6 @@ public static class CountingJob
                 : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
         return new Questionnaire(questions.ToImmutable());
     }
-
-    private static Preparation PooledOf(
-        ImmutableArray<InputPlan> inputs, TargetPlan target, Dictionary<string, ColumnSummary> summaries) => new(
-        [
-            .. from input in target.Time.Length == 0 ? inputs : inputs.Add(new InputPlan(target.Time))
-               let summary = summaries[input.Column]
-               where summary is { IsBinary: false, Deviation: > 0 } && !AxisOf(input, summary).Edges.IsEmpty
-               select input with { Kind = ColumnKind.Number, Centre = summary.Mean, Scale = summary.Deviation },
-        ],
-        target.Kind == OutcomeKind.Real ? new TargetPlan() : target);
 
     private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
         summaries.GetValueOrDefault(target.Column) switch

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
@@ -73,12 +72,6 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
         var allowed = state.Find<AllowedGroups>();
         statistics = statistics with { Excluded = allowed?.Excluded ?? 0 };
-        // The first question counts everybody. No sum says how many patients the rows belong to, so no count is shown.
-        var lostRows = HasNoise ? 0
-            : PatientsQuestion.Read(state.Find<Counts>()!.Totals.AsSpan()).Rows - statistics.Records;
-        if (!HasNoise && lostRows > statistics.LeftOut)
-            result = result.Warn(FaultNumber.RowsLeftOut, "Some rows are left out. A row needs a usable value in "
-                + $"'{string.Join("' and '", statistics.Needed)}'. A patient with other rows still counts.");
         var shown = statistics.WithoutSmallCounts(result.MinimumCount);
         if (allowed is not null)
             shown = HiddenGroups.AddTo(shown, job, allowed);

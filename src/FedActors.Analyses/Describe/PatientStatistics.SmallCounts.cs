@@ -68,7 +68,6 @@ public sealed partial record PatientStatistics
                 Missing = IsSmall(column.Missing) || IsSmall(column.Known) ? -1 : column.Missing,
                 Mean = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Mean,
                 Deviation = isHidden || IsSmall(column.Unusual) ? double.NaN : column.Deviation,
-                HasTwoScales = column.HasTwoScales && !isHidden,
                 Quantiles = [.. column.Quantiles.Select((quantile, k) =>
                     isHidden || k is 0 or 4 && minimum > 1 && column.Known < EnoughForTails ? double.NaN : quantile)],
                 MediansByTarget = [.. column.MediansByTarget.Select((median, g) =>

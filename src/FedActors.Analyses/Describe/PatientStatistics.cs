@@ -8,7 +8,6 @@
 
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 
 namespace FedActors.Analyses.Describe;
@@ -106,11 +105,4 @@ public sealed partial record PatientStatistics(
             Needed = [.. first.Who.Needed],
         };
     }
-
-    /// <summary>What is suspicious in the sums, one sentence each. No sentence names a hospital.</summary>
-    public IEnumerable<string> Doubts() => Columns.Select(column =>
-        column.HasTwoScales ? NumberChecks.TwoScalesAdvice(column.Column)
-        : ColumnChecks.CaseAdvice(column.Column, [.. column.Words.Select(one => one.Word)]) is { } advice
-            ? $"'{column.Column}': {advice}"
-            : null).OfType<string>();
 }

@@ -23,17 +23,6 @@ public static class PreparationStatistics
     // Numbers that differ by less than this share of their size are the same number with rounding errors.
     private const double Rounding = 1e-13;
 
-    // With fewer records, chance can make any hospital differ.
-    private const int EnoughToDiffer = 20;
-
-    // A hospital with another unit lies this many standard deviations from the mean of the others.
-    private const double Far = 10;
-
-    private const double Factor = 5;
-
-    // Among fewer patients, an outcome is often absent by chance.
-    private const int EnoughForOutcome = 100;
-
     private const string OneRowAdvice = "If the values of a patient are in several rows, let the query make one row of "
         + "them: SELECT id AS patient, max(age) AS age, max(died) AS died FROM ... GROUP BY id.";
 
@@ -102,74 +91,7 @@ public static class PreparationStatistics
         return job.With(new Preparation(inputs, target));
     }
 
-    /// <summary>What a hospital should check before a job begins: columns that differ from those of the other
-    /// hospitals.</summary>
-    /// <param name="records">The hospital's training records.</param>
-    /// <param name="all">The number of training records at all hospitals; 0 if it is not known.</param>
-    /// <param name="hasNoise">With noise, centres and scales are constants that say nothing of other hospitals.</param>
-    public static IEnumerable<string> Differences(
-        Preparation preparation, Records records, long all, bool hasNoise = false)
-    {
-        foreach (var input in preparation.Inputs.Where(input => records.Rows.Length >= EnoughToDiffer
-            && Array.TrueForAll(records.Rows, records.Table.Find(input.Column)!.IsMissing)))
-            yield return $"'{input.Column}' has no value for any patient of this hospital.";
-        var outcome = preparation.Target.Kind is OutcomeKind.Binary or OutcomeKind.Survival
-            ? records.Table.Find(preparation.Target.Name)
-            : null;
-        if (outcome is not null && records.Rows.Length >= EnoughForOutcome
-            && records.Rows.Select(outcome.Number).Where(double.IsFinite).Distinct().Take(2).Count() == 1)
-            yield return $"The target '{outcome.Name}' has the same value for all training patients of this hospital.";
-        // The target can have another unit too.
-        var target = preparation.Target is { Kind: OutcomeKind.Real } real
-            ? [new InputPlan(real.Column) { Kind = ColumnKind.Number, Centre = real.Centre, Scale = real.Scale }]
-            : (InputPlan[])[];
-        foreach (var (input, own) in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number).Concat(target)
-            .AsParallel().AsOrdered().Select(input => (input, new ColumnQuestion(input).SummaryOf(records))).ToList())
-        {
-            if (own.Known < EnoughToDiffer)
-                continue;
-            if (IsConstant(own))
-                yield return $"'{input.Column}' has the same value for all patients of this hospital.";
-            else if (!hasNoise && LiesFar(input, own, (double)records.Rows.Length / all))
-                yield return $"The values of '{input.Column}' lie far from those of the other hospitals. "
-                    + "Check their unit, and look for single values that are far too large.";
-        }
-    }
-
-    /// <summary>Whether one hospital's numbers lie far from those of the others.</summary>
-    /// <param name="input">With the mean and the deviation over all hospitals.</param>
-    /// <param name="share">This hospital's share of all records.</param>
-    internal static bool LiesFar(InputPlan input, ColumnSummary own, double share)
-    {
-        // Columns of 0 and 1 are not scaled.
-        if (input is { Centre: 0, Scale: 1 } || own.Known < EnoughToDiffer || IsConstant(own))
-            return false;
-        var (others, spread) = (input.Centre!.Value, Math.Abs(input.Scale!.Value));
-        // The job's mean and deviation include this hospital. A large one would hide its own difference.
-        if (share is > 0 and < 0.95)
-        {
-            // Squares of large means would lose their digits. So compute with distances from the job's mean.
-            var (ownShift, shift) = (own.Mean - others, (others - own.Mean) * share / (1 - share));
-            var squares = spread * spread - share * (own.Deviation * own.Deviation + ownShift * ownShift);
-            spread = Math.Sqrt(Math.Max(squares / (1 - share) - shift * shift, 1e-6 * spread * spread));
-            others += shift;
-        }
-        return Math.Abs(own.Mean - others) > Far * spread || own.Deviation > Far * spread
-            || IsOtherUnit(own.Mean / others, own.Deviation / spread)
-            || Math.Abs(own.Mean - others) > 2 * spread && IsSimilarUnit(own.Mean / others, own.Deviation / spread);
-    }
-
     private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
-
-    // Another unit changes the mean and the deviation by the same factor. Other patients seldom do. The deviation
-    // of the others is only an estimate if this hospital has the larger numbers.
-    private static bool IsOtherUnit(double mean, double deviation) =>
-        mean > Factor && deviation > Factor / 2 && deviation < 2 * mean
-        || mean is > 0 and < 1 / Factor && deviation < 1 / Factor && mean / deviation is > 0.5 and < 2;
-
-    // For example mmol/l instead of g/dl. Both factors must then agree closely.
-    private static bool IsSimilarUnit(double mean, double deviation) =>
-        mean is > 0 and < 0.7 or > 1.4 && deviation / mean is > 0.75 and < 1.33;
 
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>

@@ -29,6 +29,7 @@ public static class PublishedStatistics
         ];
         var events = statistics.Positives ?? statistics.Survival?.Events;
         var patients = new SmallCounts(result.MinimumCount).Publish(statistics.Patients, 0, events, leftOut);
+        patients = patients with { Hospitals = result.Patients?.Hospitals };
         if (result.Plan is { Privacy.Mode: not PrivacyMode.Off })
             patients = patients with { Total = double.NaN, HeldOut = double.NaN, Noise = statistics.Noise };
         result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
@@ -41,7 +42,7 @@ public static class PublishedStatistics
                 result = result.Warn(FaultNumber.EntryTimesMissing, "The survival curve ignores the entry times in "
                     + $"'{start}'. If patients enter late, it is too high. A Cox regression uses the entry times.");
         }
-        return shown.Doubts().Aggregate(result, (soFar, doubt) => soFar.Warn(FaultNumber.ColumnDoubtful, doubt));
+        return result;
     }
 
     /// <summary>The statistics of a result. A hidden count is -1.</summary>

@@ -75,13 +75,6 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
     /// small.</remarks>
     public InputPlan? GapsIn { get; init; }
 
-    /// <summary>The columns of numbers, with the means and deviations that an earlier sum has shown. Each hospital
-    /// compares its own values with them, for its log. They change no answer.</summary>
-    public Preparation? Pooled { get; init; }
-
-    /// <summary>The number of records behind <see cref="Pooled"/>.</summary>
-    public long PooledRecords { get; init; }
-
     public override int Length => 1 + 2 * Digits.OfCount;
 
     internal override IEnumerable<string> Columns =>
@@ -156,14 +149,6 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         var isBinary = others == 0 && Input.Kind != ColumnKind.Category;
         return new ColumnSummary(
             Input.Column, known, isBinary, mean, Math.Sqrt(Math.Max(0, variance)), words.ToImmutable());
-    }
-
-    /// <summary>The summary of one hospital.</summary>
-    internal ColumnSummary SummaryOf(Records records)
-    {
-        var sums = new double[Length];
-        Count(records, sums);
-        return Read(sums);
     }
 
     /// <summary>Finds the rows that the summary does not count as known.</summary>

@@ -25,14 +25,9 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
     public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
         new(new ClippedCounts([.. Questions.Cast<GroupsQuestion>()], Records.All([patients.Train, patients.Test])));
 
-    private IEnumerable<string> Advise(JobPatients patients)
-    {
-        if (Questions is not [_, PatientsQuestion { Pooled: { } pooled } described, ..])
-            return [];
-        var all = Records.All([patients.Train, patients.Test]);
-        return ColumnChecks.OutOfRange(described.Who, all.Table)
-            .Union(PreparationStatistics.Differences(pooled, all, described.PooledRecords));
-    }
+    private IEnumerable<string> Advise(JobPatients patients) => Questions is [_, PatientsQuestion described, ..]
+        ? ColumnChecks.OutOfRange(described.Who, patients.Train.Table)
+        : [];
 
     private sealed class ClippedCounts(ImmutableArray<GroupsQuestion> questions, Records records) : IClipsPatients
     {

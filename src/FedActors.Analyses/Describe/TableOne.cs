@@ -64,9 +64,8 @@ internal sealed class TableOne(
         result = result.Add(
             new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. _rows]));
         if (IsExact)
-            result = result.Explain("Each hospital sent counts and sums over its patients, and only their totals were "
-                + "used. Counts, means and standard deviations are exact. Shares are of the patients with a value. "
-                + DescribeQuartiles());
+            result = result.Explain("Counts, means and standard deviations are exact. Shares are of the patients with "
+                + $"a value. {DescribeQuartiles()}");
         if (shown.Groups.IsEmpty || !IsExact)
             return result;
         if (!HasTests)

@@ -8,88 +8,171 @@ using FedActors.Core.Studies;
 namespace FedActors.Analyses.Groups;
 
 /// <summary>
-/// The first part of an analysis with a formula. One sum only counts patients. A small group ends the job, because a
-/// formula says exactly what the researcher wants to publish. Nothing may change it silently.
+/// The first part of every job without noise. One sum only counts patients and hospitals, and the result says whose
+/// data it holds. A small group of a formula ends the job, because a formula says exactly what the researcher wants to
+/// publish. A training or a description can do without such a group, so <see cref="CountGroups"/> extends this part.
 /// </summary>
-internal sealed class CountCohort(JobPlan job, Selection selection) : IAnalysis
+internal sealed class CountCohort : IAnalysis
 {
-    public Disclosure Limits => new(MostRounds: 1)
+    private readonly JobPlan _job;
+    private readonly ImmutableArray<string> _filtered;
+
+    /// <param name="selection">With all its rules and groups.</param>
+    public CountCohort(JobPlan job, Selection selection)
     {
-        Columns = [.. RowFilter.Parse(job).Columns.Union(selection.Columns)],
-        Sums = [CountGroups.Sums],
-        HasArithmetic = selection.Needed.Any(value => value.HasArithmetic),
-        IsExact = true,
-    };
+        _job = job;
+        _filtered = RowFilter.Parse(job).Columns;
+        Selection = selection;
+        Limits = new Disclosure(MostRounds: 1)
+        {
+            Columns = [.. _filtered.Union(selection.Columns)],
+            Sums = [CountGroups.Sums],
+            HasArithmetic = selection.Needed.Any(value => value.HasArithmetic),
+            IsExact = true,
+        };
+        var hasInputs = !job.HasOwnSettings || job.Model.Kind != ModelKind.None;
+        selection.Watch(new DataDictionary(job.Dictionary), hasInputs ? ReachedColumns.List(job) : Limits.Columns);
+    }
+
+    public Disclosure Limits { get; }
+
+    public Selection Selection { get; }
 
     /// <summary>Further rules about the totals. They throw a <see cref="FaultException"/> to end the job.</summary>
     public Action<CohortCounts> Check { get; init; } = _ => { };
 
     /// <summary>The totals of all hospitals, after this part.</summary>
-    public CohortCounts Read(State state) => new(selection, [.. state.Find<CohortTotals>()!.Numbers]);
+    public CohortCounts Read(State state) => new(Selection, [.. state.Find<CohortTotals>()!.Numbers]);
 
     public Step? NextStep(State state)
     {
         if (state.Sums > 0)
             return null;
         var question = TableQuestion.AskForCounts(
-            CohortCounts.Measure(selection), patients => CohortCounts.Count(selection, patients));
-        return new SumStep("groups", job, question with { Columns = selection.Columns });
+            CohortCounts.Measure(Selection), patients => CohortCounts.Count(Selection, patients));
+        return new SumStep("groups", _job, question with { Columns = Selection.Columns });
     }
 
     public State Fold(State state, OpenSum sum)
     {
-        state = state.With(new CohortTotals(sum.Totals));
-        var counts = Read(state);
-        var few = $"fewer than {job.MinimumCount}";
-        SmallGroupRule.CheckFilter(job, counts.Selected, counts.Excluded);
-        if (counts.Used < job.MinimumCount)
-            throw SmallGroupRule.Refuse($"The job can use {few} patients. {ListReasons(counts)}".TrimEnd(), "job",
-                "Select more patients, or leave out a column with many gaps.");
+        var counts = new CohortCounts(Selection, [.. sum.Totals]);
+        SmallGroupRule.CheckSelected(_job, counts.Selected);
+        if (counts.Used < _job.MinimumCount)
+            throw SmallGroupRule.Refuse(new Fault(FaultNumber.GroupTooSmall,
+                $"The job can use fewer than {_job.MinimumCount} patients. {ListReasons(counts)}".TrimEnd(), "job",
+                "Select more patients, or leave out a column with many gaps."));
         if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
-            throw new FaultException(selection.ValueRules[broken].Fault);
-        if (counts.FindSmallGroup(job.MinimumCount) is var (grouping, cell))
-            throw SmallGroupRule.Refuse($"In '{grouping.Name}', {few} patients have {grouping.Describe(cell)}.",
-                $"job.{grouping.Key}", "Select more patients, join the group with another, as in "
-                + "I(type %in% c('A', 'B')), or leave the term out.");
+            throw new FaultException(Selection.ValueRules[broken].Fault);
+        // Without the removed hospitals, groups are often small. So their cause comes first.
+        state = Keep(state, sum.Totals);
+        List<Fault> small = [.. SmallGroupRule.CheckExcluded(_job, counts.Excluded), .. DescribeSmallGroups(counts)];
+        if (small.Count > 0)
+            throw SmallGroupRule.Refuse(small);
         Check(counts);
         return state;
+    }
+
+    /// <summary>The state with the <see cref="CohortCounts"/> at the beginning of these totals.</summary>
+    /// <exception cref="FaultException">FA-6016: too few hospitals gave a used patient.</exception>
+    public State Keep(State state, ImmutableArray<double> totals)
+    {
+        state = state.With(new CohortTotals(totals[..CohortCounts.Measure(Selection)]));
+        var counts = Read(state);
+        if (counts.Used == 0 || counts.HospitalsWithPatients == counts.Hospitals)
+            return state;
+        var remaining = new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts));
+        // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
+        if (remaining.Check(Math.Min(_job.Cohort.Minimum, RemainingHospitals.UsualMinimum)) is { } tooFew)
+            throw new FaultException(ExitCode.Refused, tooFew);
+        return state.With(remaining);
     }
 
     public JobResult Finish(State state, JobResult result)
     {
         var counts = Read(state);
-        var leftOut = selection.RowRules.Zip(counts.LeftOut, (rule, count) => new LeftOutPatients(rule.Reason, count))
-            .Prepend(new LeftOutPatients("where", counts.Excluded));
-        double? events = selection.Event is null ? null : counts.WithEvent;
-        var patients = new SmallCounts(job.MinimumCount).Publish(counts.Used, heldOut: 0, events, leftOut);
-        if (counts.Rows > counts.Used)
-            patients = patients with { Rows = counts.Rows };
+        result = result with { Patients = PublishPatients(counts) };
+        var hospitals = counts.HospitalsWithPatients == 1 ? "hospital" : "hospitals";
         result = result.Explain(FormattableString.Invariant(
-            $"We analysed {counts.Used:#,0} patients of {CountHospitals(state)} hospitals. No patient's record left a ")
-            + "hospital: each hospital sent sums over its patients, and only their totals were used.");
-        result = CountGroups.AddFilter(job, result with { Patients = patients });
-        if (counts.LeftOut.Sum() + counts.WithLostRows > 0)
+            $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
+            + "Each hospital sent sums over its patients, and only their totals were used.");
+        result = CountGroups.AddFilter(_job, result);
+        if (state.Find<RemainingHospitals>() is { } remaining)
+            result = result.Warn(FaultNumber.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
+                + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
+                + remaining.Causes);
+        if (_job.HasOwnSettings && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
             result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
-        if (counts.WithLostRows > 0)
-            result = result.Warn(FaultNumber.RowsLeftOut, "Some patients have rows that are left out. Their other rows "
-                + "count, but an event in a lost row does not. This can bias the result.");
-        foreach (var rule in selection.RowRules.Where((rule, k) => rule.Warns && counts.LeftOut[k] > 0))
-            result = result.Warn(FaultNumber.RowsLeftOut, $"Some patients are left out, because {rule.Reason}.");
-        foreach (var (value, _) in selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
-            result = result.Warn(FaultNumber.RowsLeftOut, $"'{Shorten(value.Name)}' has no value for some "
-                + "patients who have all its columns, as with the logarithm of 0, or a category that a model does not "
-                + "know. These rows are left out.");
-        return result;
+        return DescribeLosses(counts).Aggregate(result, (soFar, text) => soFar.Warn(FaultNumber.RowsLeftOut, text));
     }
-
-    private static int CountHospitals(State state) => state.Find<FixedHospitals>()!.Names.Length;
 
     private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
 
-    private string ListReasons(CohortCounts counts)
+    private static string Quote(IEnumerable<string> columns) => HospitalChecks.Some([.. columns.Select(c => $"'{c}'")]);
+
+    private static string ListReasons(CohortCounts counts)
     {
-        var reasons = selection.RowRules.Where((_, k) => counts.LeftOut[k] > 0).Select(rule => rule.Reason).ToList();
+        var reasons = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule.Reason).ToList();
         return reasons.Count == 0 ? "" : $"Others are left out: {string.Join("; ", reasons)}.";
+    }
+
+    private IEnumerable<Fault> DescribeSmallGroups(CohortCounts counts) =>
+        from small in counts.ListSmallGroups(_job.MinimumCount)
+        group small.Cell by small.Grouping into cells
+        let grouping = cells.Key
+        select new Fault(FaultNumber.GroupTooSmall,
+            $"In '{grouping.Name}', fewer than {_job.MinimumCount} patients have "
+                + $"{string.Join(", or ", cells.Select(grouping.Describe))}.",
+            $"job.{grouping.Key}",
+            "Select more patients, join the group with another, as in I(type %in% c('A', 'B')), or leave the term out.");
+
+    private string DescribeRemoval(CohortCounts counts)
+    {
+        var empty = counts.ListWatched().Where(column => column.EmptyHospitals > 0).Select(column => column.Name)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var causes = new List<string>();
+        if (counts.HospitalsExcluded > 0)
+            causes.Add($"The filter on {Quote(_filtered)} selects no patient at some hospitals.");
+        foreach (var rule in counts.Losses.Where(loss => loss.Hospitals > 0).Select(loss => loss.Rule))
+        {
+            var lacking = rule.Keeps.Columns.RemoveAll(column => !empty.Contains(column));
+            var read = rule.Keeps.Columns.IsEmpty ? "" : $" (it reads {Quote(rule.Keeps.Columns)})";
+            causes.Add(lacking.IsEmpty
+                ? $"Some hospitals lose their patients to this rule: {Shorten(rule.Reason)}{read}."
+                : $"Some hospitals have no value in {Quote(lacking)}.");
+        }
+        return causes.Count > 0
+            ? string.Join(' ', causes.Distinct())
+            : "Some hospitals have no patients, or hold all of them out.";
+    }
+
+    private PatientCounts PublishPatients(CohortCounts counts)
+    {
+        var leftOut = counts.Losses.Select(loss => new LeftOutPatients(loss.Rule.Reason, loss.Patients))
+            .Prepend(new LeftOutPatients("where", counts.Excluded));
+        double? events = Selection.Event is null ? null : counts.WithEvent;
+        var patients = new SmallCounts(_job.MinimumCount).Publish(counts.Used, counts.HeldOut, events, leftOut);
+        return patients with
+        {
+            Hospitals = counts.HospitalsWithPatients,
+            Rows = counts.Rows > counts.Used ? counts.Rows : null,
+        };
+    }
+
+    private IEnumerable<string> DescribeLosses(CohortCounts counts)
+    {
+        foreach (var loss in counts.Losses.Where(loss => loss.LostRows > 0))
+        {
+            var rows = loss.PatientsWithLostRows < _job.MinimumCount
+                ? $"rows of fewer than {_job.MinimumCount}"
+                : FormattableString.Invariant($"{loss.LostRows:#,0} rows of {loss.PatientsWithLostRows:#,0}");
+            yield return $"The job left out {rows} patients: {Shorten(loss.Rule.Reason)}. Their other rows count, but "
+                + "an event in a lost row does not. This can bias the result.";
+        }
+        foreach (var loss in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0))
+            yield return $"Some patients are left out, because {loss.Rule.Reason}.";
+        foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
+            yield return $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
+                + "the logarithm of 0, or a category that a model does not know. These rows are left out.";
     }
 
     private sealed record CohortTotals(ImmutableArray<double> Numbers);

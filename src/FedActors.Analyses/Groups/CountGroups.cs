@@ -7,8 +7,9 @@ using FedActors.Core.Studies;
 namespace FedActors.Analyses.Groups;
 
 /// <summary>
-/// The first part of every job. Without noise, one sum counts the patients in each of the job's groups, and the
-/// <see cref="SmallGroupRule"/> decides what later sums may ask. Later parts get the job from <see cref="PlanIn"/>.
+/// The first part of a training or a description. Without noise, it adds the groups of the inputs and the target to
+/// the sum of <see cref="CountCohort"/>. The <see cref="SmallGroupRule"/> then decides what later sums may ask. Later
+/// parts get the job from <see cref="PlanIn"/>.
 /// With noise, nothing is counted or refused.
 /// </summary>
 public sealed class CountGroups(JobPlan job) : IAnalysis
@@ -22,7 +23,9 @@ public sealed class CountGroups(JobPlan job) : IAnalysis
         ? new(MostRounds: 1) { Columns = ReachedColumns.List(job), Sums = [Sums] }
         : new(MostRounds: 0) { Columns = ReachedColumns.List(job) };
 
-    private GroupSizesQuestion Question => field ??= new GroupSizesQuestion(job.Model);
+    internal CountCohort Cohort => field ??= new CountCohort(job, UsableRows.Select(job));
+
+    private GroupSizesQuestion Question => field ??= new GroupSizesQuestion(job.Model, Cohort.Selection);
 
     /// <summary>The job without its small groups. The same findings give the same object.</summary>
     public JobPlan PlanIn(State state) =>
@@ -32,7 +35,10 @@ public sealed class CountGroups(JobPlan job) : IAnalysis
 
     public State Fold(State state, OpenSum sum)
     {
-        var allowed = new SmallGroupRule(job, Question.Read(sum.Totals)).Apply();
+        var rule = new SmallGroupRule(job, Question.Read(sum.Totals));
+        rule.CheckCohort();
+        state = Cohort.Keep(state, sum.Totals);
+        var allowed = rule.Apply();
         // For an open model, the next sum says more about the cause.
         if (allowed.Cohort == 0 && job.Model.Kind != ModelKind.None && job.Model.IsDecided)
             throw new FaultException(new Fault(FaultNumber.EmptyHospital,
@@ -43,10 +49,12 @@ public sealed class CountGroups(JobPlan job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
+        if (state.Find<AllowedGroups>() is not { } allowed)
+            return AddFilter(job, result);
         var warning = job.Model.Kind == ModelKind.None ? FaultNumber.GroupHidden : FaultNumber.InputsChanged;
-        foreach (var note in state.Find<AllowedGroups>()?.Notes ?? [])
+        foreach (var note in allowed.Notes)
             result = result.Warn(warning, note);
-        return AddFilter(job, result);
+        return Cohort.Finish(state, result);
     }
 
     internal static JobResult AddFilter(JobPlan job, JobResult result)

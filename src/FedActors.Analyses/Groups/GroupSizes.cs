@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Groups;
 
@@ -24,17 +23,4 @@ internal sealed record GroupSizes(long Selected, long Excluded, long Cohort, lon
 
     /// <summary>The inputs in the cohort. Empty if a program prepares its inputs itself.</summary>
     public ImmutableArray<ColumnSizes> Inputs { get; init; } = [];
-}
-
-/// <summary>The groups that one column makes. A patient with several rows can be in several groups.</summary>
-/// <param name="Gaps">Patients without a value in a row. With <c>missing = drop</c>, these rows are left out.</param>
-/// <param name="Others">Patients with another number than 0 and 1.</param>
-/// <param name="Levels">The patients of each value of a category. A number has two levels: not 1, and not 0. For yes
-/// and no, these are its two sides. For other numbers, they show if only a few patients have a value, or differ from 0.
-/// </param>
-internal sealed record ColumnSizes(InputPlan Input, long Gaps, long Others, ImmutableArray<long> Levels)
-{
-    public const int No = 0, Yes = 1;
-
-    public bool IsCategory => Input.Kind == ColumnKind.Category;
 }

@@ -1,31 +1,29 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 
 namespace FedActors.Analyses.Groups;
 
-/// <summary>A hospital counts the patients in each group of a job. The answer holds no measurement.</summary>
+/// <summary>The first sum of a training or a description: the <see cref="CohortCounts"/> of every job, and then the
+/// groups of the target and the inputs. The answer holds no measurement.</summary>
 internal sealed class GroupSizesQuestion : ITableQuestion
 {
-    private const int SelectedAt = 0, ExcludedAt = 1, CohortAt = 2, RowsAt = 3, HeldOutAt = 4, UnlearnableAt = 5;
-    private const int ColumnsAt = 6;
-
-    // Within the counts of one column.
-    private const int GapsAt = 0, OthersAt = 1, LevelsAt = 2;
-
     private readonly ModelPlan _model;
+    private readonly Selection _selection;
     private readonly Preparation _preparation;
+    private readonly int _unlearnableAt;
     private readonly ImmutableArray<CountedColumn> _outcomes;
     private readonly ImmutableArray<CountedColumn> _heldOutOutcomes;
     private readonly ImmutableArray<CountedColumn> _inputs;
 
-    public GroupSizesQuestion(ModelPlan model)
+    public GroupSizesQuestion(ModelPlan model, Selection selection)
     {
         _model = model;
+        _selection = selection;
         _preparation = Preparation.Of(model);
-        Length = ColumnsAt;
+        _unlearnableAt = CohortCounts.Measure(selection);
+        Length = _unlearnableAt + 1;
         _outcomes = Place(ListOutcomes(_preparation.Target));
         _heldOutOutcomes = Place(ListOutcomes(_preparation.Target));
         _inputs = Place(model.Kind == ModelKind.External ? [] : _preparation.Inputs);
@@ -41,49 +39,40 @@ internal sealed class GroupSizesQuestion : ITableQuestion
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
-        // A description holds nobody out.
-        var isDescription = _model.Kind == ModelKind.None;
-        var candidates = isDescription ? Records.All([patients.Train, patients.Test]) : patients.Train;
-        var cohort = candidates.Usable(_preparation);
-        var heldOut = isDescription ? candidates.Where(_ => false) : patients.Test.Usable(_preparation);
-        var counts = answer.Span;
-        counts[SelectedAt] = patients.Train.Count + patients.Test.Count;
-        counts[ExcludedAt] = patients.Excluded;
-        counts[CohortAt] = cohort.Count;
-        counts[RowsAt] = cohort.Rows.Length;
-        counts[HeldOutAt] = heldOut.Count;
-        counts[UnlearnableAt] = CountUnlearnable(cohort) + CountUnlearnable(heldOut);
-        foreach (var column in _outcomes)
-            Count(column, cohort, counts);
+        CohortCounts.Count(_selection, patients).CopyTo(answer);
+        var candidates = _selection.ListCandidates(patients);
+        var cohort = _selection.Keep(candidates);
+        var heldOut = _selection.Keep(_selection.ListHeldOut(patients));
+        answer.Span[_unlearnableAt] = CountUnlearnable(cohort) + CountUnlearnable(heldOut);
+        Parallel.ForEach(_outcomes.Concat(_inputs), column => Count(column, cohort));
         foreach (var column in _heldOutOutcomes)
-            Count(column, heldOut, counts);
-        Parallel.ForEach(_inputs, column => Count(column, cohort, answer.Span));
+            Count(column, heldOut);
         foreach (var (input, at) in _inputs.Where(column => column.Input.Missing == MissingRule.Drop))
         {
             var values = candidates.Table.Find(input.Column)!;
-            counts[at + GapsAt] = candidates.Where(row => PreparedTable.IsMissing(input, values, row)).Count;
+            var gaps = candidates.Where(row => PreparedTable.IsMissing(input, values, row));
+            answer.Span[at + ColumnSizes.GapsAt] = gaps.Count;
         }
         return ValueTask.CompletedTask;
+
+        void Count(CountedColumn column, Records records) =>
+            ColumnSizes.Count(column.Input, records).CopyTo(answer[column.At..]);
     }
 
     /// <summary>The totals of all hospitals.</summary>
-    public GroupSizes Read(ImmutableArray<double> sum)
+    public GroupSizes Read(ImmutableArray<double> totals)
     {
-        ImmutableArray<long> totals = [.. sum.Select(total => (long)total)];
-        return new GroupSizes(totals[SelectedAt], totals[ExcludedAt], totals[CohortAt], totals[RowsAt])
+        var counts = new CohortCounts(_selection, [.. totals[.._unlearnableAt]]);
+        return new GroupSizes((long)counts.Selected, (long)counts.Excluded, (long)counts.Used, (long)counts.Rows)
         {
-            HeldOut = totals[HeldOutAt],
-            Unlearnable = totals[UnlearnableAt],
+            HeldOut = (long)counts.HeldOut,
+            Unlearnable = (long)totals[_unlearnableAt],
             Outcomes = [.. _outcomes.Select(ReadColumn)],
             HeldOutOutcomes = [.. _heldOutOutcomes.Select(ReadColumn)],
             Inputs = [.. _inputs.Select(ReadColumn)],
         };
 
-        ColumnSizes ReadColumn(CountedColumn column)
-        {
-            var levels = totals.Slice(column.At + LevelsAt, CountLevels(column.Input));
-            return new ColumnSizes(column.Input, totals[column.At + GapsAt], totals[column.At + OthersAt], levels);
-        }
+        ColumnSizes ReadColumn(CountedColumn column) => ColumnSizes.Read(column.Input, totals.AsSpan()[column.At..]);
     }
 
     private static IEnumerable<InputPlan> ListOutcomes(TargetPlan target)
@@ -95,15 +84,13 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         return target.Event.Length > 0 ? [new InputPlan(target.Event) { Kind = ColumnKind.Number }] : [];
     }
 
-    private static int CountLevels(InputPlan input) => input.Kind == ColumnKind.Category ? input.Values.Length : 2;
-
     private ImmutableArray<CountedColumn> Place(IEnumerable<InputPlan> inputs)
     {
         var columns = ImmutableArray.CreateBuilder<CountedColumn>();
         foreach (var input in inputs)
         {
             columns.Add(new CountedColumn(input, Length));
-            Length += LevelsAt + CountLevels(input);
+            Length += ColumnSizes.Measure(input);
         }
         return columns.ToImmutable();
     }
@@ -117,44 +104,6 @@ internal sealed class GroupSizesQuestion : ITableQuestion
             return 0;
         var column = records.Table.Find(target.Name)!;
         return records.Where(row => !PreparedTable.IsLearnable(target, column, row)).Count;
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void Count(CountedColumn counted, Records records, Span<double> answer)
-    {
-        var input = counted.Input;
-        var column = records.Table.Find(input.Column)!;
-        var groups = new PatientCounter(LevelsAt + CountLevels(input));
-        var levels = input.Values.Index().DistinctBy(value => value.Item)
-            .ToDictionary(value => value.Item, value => value.Index);
-        // The order of the table is faster. If each row is a patient, any numbers tell the patients apart.
-        var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
-        for (var i = 0; i < rows.Length; i++)
-        {
-            var patient = records.Patients[i];
-            if (input.Kind != ColumnKind.Category)
-                AddNumber(groups, PreparedTable.NumberOf(input, column, rows[i]), patient);
-            else if (column.Text(rows[i]) is not { } word)
-                groups.Add(GapsAt, patient);
-            else if (levels.TryGetValue(word, out var level))
-                groups.Add(LevelsAt + level, patient);
-        }
-        groups.Counts.CopyTo(answer[counted.At..]);
-    }
-
-    private static void AddNumber(PatientCounter groups, double number, int patient)
-    {
-        if (double.IsNaN(number))
-        {
-            groups.Add(GapsAt, patient);
-            return;
-        }
-        if (number != 1)
-            groups.Add(LevelsAt + ColumnSizes.No, patient);
-        if (number != 0)
-            groups.Add(LevelsAt + ColumnSizes.Yes, patient);
-        if (number is not (0 or 1))
-            groups.Add(OthersAt, patient);
     }
 
     /// <param name="At">The place of the column's first count in the answer.</param>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Groups;
 
@@ -17,6 +18,9 @@ internal sealed record ValueRule(Expression IsWrong, Fault Fault);
 internal sealed class Selection
 {
     private const int MostCells = 20_000;
+
+    // A category with more values holds names or codes. The checks only count who has a value in it.
+    private const int MostWatchedLevels = 50;
 
     private readonly List<Expression> _needed = [];
     private readonly List<RowRule> _rowRules = [];
@@ -34,6 +38,19 @@ internal sealed class Selection
 
     /// <summary>Is true for a row with an event; null if the outcome is no event.</summary>
     public Expression? Event { get; set; }
+
+    /// <summary>What the job predicts, or groups its patients by; null if there is no such value.</summary>
+    public Expression? Outcome { get; set; }
+
+    /// <summary>The time until the <see cref="Outcome"/>; null unless that is an event of survival.</summary>
+    public Expression? Time { get; set; }
+
+    /// <summary>Whether held-out patients count like all others, as in a description.</summary>
+    public bool UsesHeldOut { get; init; }
+
+    /// <summary>Every column of values that the job reads, as the dictionary declares it and without any transform.
+    /// </summary>
+    public ImmutableArray<InputPlan> Watched { get; private set; } = [];
 
     public ImmutableArray<string> Columns => [.. _needed.SelectMany(value => value.Columns).Distinct()];
 
@@ -75,9 +92,23 @@ internal sealed class Selection
         }
         Count(new Grouping(key, new Variable(status)));
         Event = status.Test(level => level > 0);
+        Outcome = status;
+        Time = time;
     }
 
     public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
+
+    /// <summary>Sets <see cref="Watched"/>. Files and patterns are left out.</summary>
+    public void Watch(DataDictionary dictionary, IEnumerable<string> columns) => Watched =
+    [
+        .. columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
+            .Where(column => column is { Type: not ColumnType.File, IsPattern: false })
+            .Select(column => new InputPlan(column.Name)
+            {
+                Kind = column.Type == ColumnType.Category ? ColumnKind.Category : ColumnKind.Number,
+                Values = column.Values.Length <= MostWatchedLevels ? column.Values : [],
+            }),
+    ];
 
     public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
         new ValueRule(isWrong, new Fault(FaultNumber.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
@@ -95,10 +126,20 @@ internal sealed class Selection
     }
 
     /// <summary>The rows that the analysis uses.</summary>
-    public Records Apply(JobPatients patients)
+    public Records Apply(JobPatients patients) => Keep(ListCandidates(patients));
+
+    /// <summary>The rows that the filter has kept, and that the analysis uses unless they break a rule.</summary>
+    public Records ListCandidates(JobPatients patients) =>
+        UsesHeldOut ? Records.All([patients.Train, patients.Test]) : patients.Train;
+
+    /// <summary>The rows that the filter has kept, and that only test a model.</summary>
+    public Records ListHeldOut(JobPatients patients) => UsesHeldOut ? patients.Test.Where(_ => false) : patients.Test;
+
+    /// <summary>The rows that break no rule.</summary>
+    public Records Keep(Records records)
     {
-        var findReason = BindReasons(patients.Train.Table);
-        return patients.Train.Where(row => findReason(row) < 0);
+        var findReason = BindReasons(records.Table);
+        return records.Where(row => findReason(row) < 0);
     }
 
     /// <summary>Gives the place of the first rule that a row breaks; -1 if it breaks none.</summary>

@@ -19,10 +19,14 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
     public const int EnoughGaps = 10;
 
+    // A fault travels with its place and its remedy, in at most PeerText.Longest characters.
+    private const int LongestList = 1500;
+
     private readonly SmallCounts _small = new(job.MinimumCount);
     private readonly Preparation _preparation = Preparation.Of(job.Model);
     private readonly List<string> _notes = [];
     private readonly List<HiddenColumn> _hidden = [];
+    private readonly List<Fault> _refusals = [];
 
     private bool IsDescription => job.Model.Kind == ModelKind.None;
 
@@ -36,15 +40,27 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     public static bool MarksGaps(InputPlan input, long gaps, int minimumCount) =>
         input.Missing == MissingRule.Mean && gaps >= Math.Max(EnoughGaps, minimumCount);
 
-    /// <exception cref="FaultException">FA-2076: a small group ends the job.</exception>
+    /// <summary>Call this first. If the whole cohort is small, its groups say nothing more.</summary>
+    /// <exception cref="FaultException">FA-2076: the job has only a few patients.</exception>
+    public void CheckCohort()
+    {
+        CheckSelected(job, sizes.Selected);
+        if (_small.IsSmall(sizes.Cohort))
+            throw Refuse(Describe($"The job can use {Few} patients.", "job.inputs",
+                "Select more patients, hold fewer out, or remove missing = drop from an input with many gaps."));
+    }
+
+    /// <exception cref="FaultException">FA-2076: small groups end the job. The fault names all of them.</exception>
     public AllowedGroups Apply()
     {
-        CheckCohort();
+        _refusals.AddRange(CheckExcluded(job, sizes.Excluded));
         var hasSmallOutcome = CheckOutcomes();
         var hasSmallTest = CheckTest();
         ImmutableArray<InputPlan> inputs = [.. sizes.Inputs.Select(Screen).OfType<InputPlan>()];
         if (inputs.IsEmpty && !sizes.Inputs.IsEmpty && !IsDescription)
-            throw Refuse($"No input is left. {string.Join(' ', _notes)}", "job.inputs", "Choose other inputs.");
+            _refusals.Add(Describe($"No input is left. {string.Join(' ', _notes)}", "job.inputs", "Choose others."));
+        if (_refusals.Count > 0)
+            throw Refuse(_refusals);
         var isChanged = !inputs.SequenceEqual(sizes.Inputs.Select(column => column.Input));
         var model = isChanged ? new Preparation(inputs, _preparation.Target).In(job.Model) : job.Model;
         return new AllowedGroups(model.Meaning, sizes.Excluded, sizes.Cohort, sizes.Rows)
@@ -56,28 +72,38 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         };
     }
 
-    /// <exception cref="FaultException">FA-2076: the job's filter selects or excludes a small group.</exception>
-    public static void CheckFilter(JobPlan job, double selected, double excluded)
+    /// <exception cref="FaultException">FA-2076: the job's filter selects a small group.</exception>
+    public static void CheckSelected(JobPlan job, double selected)
     {
-        var few = $"fewer than {job.MinimumCount}";
         if (job.Where.Length > 0 && selected < job.MinimumCount)
-            throw Refuse($"The filter selects {few} patients.", "job.where", "Select a larger group.");
-        if (new SmallCounts(job.MinimumCount).IsSmall(excluded))
-            throw Refuse($"The filter excludes {few} patients. A job without it would reveal them.", "job.where",
-                "Remove the filter, or exclude a larger group.");
+            throw Refuse(Describe(
+                $"The filter selects fewer than {job.MinimumCount} patients.", "job.where", "Select a larger group."));
     }
 
-    /// <summary>FA-2076, with exit code 2.</summary>
-    public static FaultException Refuse(string what, string where, string fix) =>
-        new(ExitCode.Refused, new Fault(FaultNumber.GroupTooSmall, PeerText.Safe(what), where, fix));
-
-    private void CheckCohort()
+    /// <summary>One fault if the job's filter excludes a small group; else none.</summary>
+    public static IEnumerable<Fault> CheckExcluded(JobPlan job, double excluded)
     {
-        CheckFilter(job, sizes.Selected, sizes.Excluded);
-        if (_small.IsSmall(sizes.Cohort))
-            throw Refuse($"The job can use {Few} patients.", "job.inputs",
-                "Select more patients, hold fewer out, or remove missing = drop from an input with many gaps.");
+        if (new SmallCounts(job.MinimumCount).IsSmall(excluded))
+            yield return Describe(
+                $"The filter excludes fewer than {job.MinimumCount} patients. A job without it would reveal them.",
+                "job.where", "Remove the filter, or exclude a larger group.");
     }
+
+    /// <summary>FA-2076, with exit code 2. A job ends with one fault, so this fault names all the groups.</summary>
+    public static FaultException Refuse(params IReadOnlyList<Fault> groups)
+    {
+        var what = Join(" ", group => group.What);
+        if (what.Length > LongestList)
+            what = $"{what[..LongestList]}... Further groups are small too.";
+        var fault = Describe(PeerText.Safe(what), Join(", ", group => group.Where), Join(" ", group => group.Fix));
+        return new FaultException(ExitCode.Refused, fault);
+
+        string Join(string separator, Func<Fault, string> part) =>
+            string.Join(separator, groups.Select(part).Distinct());
+    }
+
+    private static Fault Describe(string what, string where, string fix) =>
+        new(FaultNumber.GroupTooSmall, what, where, fix);
 
     // Returns whether a description must not divide its patients by the outcome.
     private bool CheckOutcomes()
@@ -86,15 +112,18 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         if (sizes.Unlearnable > 0)
             throw new FaultException(
                 PreparedTable.TargetFault(target.Kind ?? OutcomeKind.Binary, target.Name, "job.target"));
-        if (sizes.Outcomes.FirstOrDefault(HasSmallLevel) is not { } outcome)
-            return false;
-        var what = $"The target '{outcome.Input.Column}' {DescribeSmallLevel(outcome)}.";
-        // Without a division, a description only counts the classes. It would still add up the values of a number.
-        if (!IsDescription || outcome.Others > 0)
-            throw Refuse(what, "job.target", "Select more patients, or choose a more frequent outcome. In the query, "
-                + "correct misspelt classes, join rare ones, or make them NULL.");
-        _notes.Add($"{what} So no figure is given by this target.");
-        return true;
+        var small = sizes.Outcomes.RemoveAll(outcome => !HasSmallLevel(outcome));
+        foreach (var outcome in small)
+        {
+            var what = $"The target '{outcome.Input.Column}' {DescribeSmallLevel(outcome)}.";
+            // Without a division, a description only counts the classes. It would still add up the values of a number.
+            if (IsDescription && outcome.Others == 0)
+                _notes.Add($"{what} So no figure is given by this target.");
+            else
+                _refusals.Add(Describe(what, "job.target", "Select more patients, or choose a more frequent outcome. "
+                    + "In the query, correct misspelt classes, join rare ones, or make them NULL."));
+        }
+        return !small.IsEmpty;
     }
 
     // Returns whether the hospitals must not test a model.
@@ -108,8 +137,9 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
             isSmall |= _preparation.Target.Time.Length == 0 && _small.IsSmall(outcome.Levels[ColumnSizes.No]);
         }
         if (isSmall && job.Evaluation.Selects)
-            throw Refuse($"The job chooses its model by a test, but {Few} test patients have one of the outcomes.",
-                "job.evaluation.held-out", "Hold out more patients, or set evaluation.keep = last and patience = off.");
+            _refusals.Add(Describe(
+                $"The job chooses its model by a test, but {Few} test patients have one of the outcomes.",
+                "job.evaluation.held-out", "Hold out more patients, or set evaluation.keep = last and patience = off."));
         return isSmall;
     }
 
@@ -118,11 +148,11 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     {
         var input = column.Input;
         if (input.MarksMissing && _small.IsSmall(column.Gaps))
-            throw RefuseFixedInput($"The input '{input.Column}' is missing for {Few} patients.");
+            return RefuseFixedInput(input, $"is missing for {Few} patients");
         if (!HasSmallLevel(column))
             return column.IsCategory && !IsDescription && !HasFixedInputs ? KeepLargeLevels(column) : input;
         if (HasFixedInputs)
-            throw RefuseFixedInput($"The input '{input.Column}' {DescribeSmallLevel(column)}.");
+            return RefuseFixedInput(input, DescribeSmallLevel(column));
         if (!column.IsCategory)
             return LeaveOut(column, DescribeSmallLevel(column));
         return IsDescription ? PoolSmallLevels(column) : KeepLargeLevels(column);
@@ -175,7 +205,11 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         var input = column.Input;
         // The column selects patients, as a filter does. Without it, they would silently return.
         if (input.Missing == MissingRule.Drop && column.Gaps > 0)
-            throw Refuse($"The input '{input.Column}' {why}.", "job.inputs", "Remove it, or its missing = drop.");
+        {
+            _refusals.Add(
+                Describe($"The input '{input.Column}' {why}.", "job.inputs", "Remove it, or its missing = drop."));
+            return input;
+        }
         _notes.Add($"'{input.Column}' {why}. {(IsDescription ? "Its figures are hidden." : "It is not an input.")}");
         if (IsDescription)
             _hidden.Add(new HiddenColumn(input.Column, Values: []));
@@ -199,6 +233,10 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     private static string Name(IEnumerable<string> values) =>
         HospitalChecks.Some([.. values.Select(one => $"'{one}'")]);
 
-    private static FaultException RefuseFixedInput(string what) => Refuse(what, "job.start-from",
-        "The earlier model needs this input. Select more patients, or train a new model.");
+    private InputPlan RefuseFixedInput(InputPlan input, string why)
+    {
+        _refusals.Add(Describe($"The input '{input.Column}' {why}.", "job.start-from",
+            "The earlier model needs this input. Select more patients, or train a new model."));
+        return input;
+    }
 }

@@ -119,7 +119,7 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         var counts = new CohortCounts(selection, CohortCounts.Count(selection, patients));
         var minimum = regression.Job.MinimumCount;
         var fewest = Math.Max(minimum, (double)coefficients * regression.Job.PatientsPerCoefficient);
-        if (counts.Used < fewest || counts.FindSmallGroup(minimum) is not null)
+        if (counts.Used < fewest || counts.ListSmallGroups(minimum).Any())
             return true;
         var records = selection.Apply(patients);
         var outcome = new Variable(regression.Settings.Model.Outcome);

@@ -12,9 +12,6 @@ namespace FedActors.Analyses.Regression;
 /// <param name="planIn">The job with its inputs decided.</param>
 public sealed class ExactFit(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
 {
-    // From this round on, the model knows enough to show a hospital that it has swapped yes and no.
-    private const int RoundOfAdvice = 2;
-
     public Disclosure Limits { get; } = new(job.Training.Rounds) { IsExact = true, Sums = [FitQuestion.Sums] };
 
     public State Start(State before) => Keep(before, Search.Begin(planIn(before).Model.Layout.Length));
@@ -46,7 +43,7 @@ public sealed class ExactFit(JobPlan job, Func<State, JobPlan> planIn) : IAnalys
     public JobResult Finish(State state, JobResult result) => result.WithWeights(state.Weights);
 
     private FitQuestion Ask(State state) =>
-        new(planIn(state), state.Find<Search>()!.Propose()) { GivesAdvice = state.Sums + 1 == RoundOfAdvice };
+        new(planIn(state), state.Find<Search>()!.Propose()) { GivesAdvice = state.Sums == 0 };
 
     private State Keep(State state, Search search) =>
         state.With(search) with { Weights = GlobalModel.Of(search.Point, element: job.Model.Element) };

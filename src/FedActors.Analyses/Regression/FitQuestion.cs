@@ -21,7 +21,7 @@ public sealed record FitQuestion(JobPlan Plan, double[] Point) : ITableQuestion
     /// <summary>Whether the answer also has the sums for cluster-robust errors.</summary>
     public bool AsksForClusters { get; init; }
 
-    /// <summary>Whether the hospital compares its patients with the model, for its own log.</summary>
+    /// <summary>Whether the hospital writes its doubts about the prepared table to its own log.</summary>
     public bool GivesAdvice { get; init; }
 
     public int Length => WideNumbers.Measure(Numbers);
@@ -39,7 +39,7 @@ public sealed record FitQuestion(JobPlan Plan, double[] Point) : ITableQuestion
             var trainer = FindTrainer(patients);
             if (trainer.PrepareTable(Plan.Model) is null || !GivesAdvice)
                 return new Readiness(null, 1);
-            return new Readiness(null, 1) { Notes = [.. trainer.Advise(Plan, Point)] };
+            return new Readiness(null, 1) { Notes = [.. trainer.Advise(Plan)] };
         }
         catch (FaultException e)
         {

@@ -57,7 +57,7 @@ internal sealed class PropensityWeights : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var length = 2 * ArmSums.Measure(CreateDesign(state).Columns.Length);
+        var length = HospitalBalance.Length + 2 * ArmSums.Measure(CreateDesign(state).Columns.Length);
         return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
     }
 
@@ -68,6 +68,8 @@ internal sealed class PropensityWeights : IAnalysis
     {
         var design = CreateDesign(state);
         var totals = state.Find<BalanceTotals>()!.Numbers;
+        var hospitals = new HospitalBalance(totals[..HospitalBalance.Length]);
+        totals = totals[HospitalBalance.Length..];
         ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
         var rows = design.Columns.Index().Where(column => column.Item.Term is not null)
             .Select(column => new ResultRow([column.Item.Name], Compare(arms[0], arms[1], column.Index))).ToList();
@@ -76,7 +78,7 @@ internal sealed class PropensityWeights : IAnalysis
         result = result
             .Add(new ResultTable("balance",
                 ["term", "untreated", "treated", "smdBefore", "untreatedWeighted", "treatedWeighted", "smdAfter"],
-                [.. rows]))
+                [.. rows, hospitals.Publish()]))
             .Add(new ResultTable("weights", ["group", "rows", "effectiveSize"], [.. sizes]))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
@@ -90,7 +92,7 @@ internal sealed class PropensityWeights : IAnalysis
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(FaultNumber.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
                 + "its effective size is below a tenth of its rows. Consider estimand = overlap.");
-        return result;
+        return hospitals.AddTo(result, Balanced, _model.Formula.HasHospitalStrata);
     }
 
     /// <summary>The weight of each record. It stays at the hospital.</summary>
@@ -102,10 +104,12 @@ internal sealed class PropensityWeights : IAnalysis
         var point = fit.Search!.Point;
         var rows = method.Prepare(_model.Tabulate(design, records, weights: null), fit, point);
         var weights = new double[rows.Rows];
+        // The own intercept of a hospital with one arm is infinite, so its patients are certain to be in that arm.
+        var isCertain = method.HasOwnIntercepts && HospitalBalance.HasOneArm(rows);
         for (var row = 0; row < weights.Length; row++)
         {
-            var treated = method.Family!.Predict(rows.Score(row, point));
-            var untreated = method.Family.Predict(-rows.Score(row, point));
+            var treated = isCertain ? rows.Labels[row] : method.Family!.Predict(rows.Score(row, point));
+            var untreated = isCertain ? 1 - treated : method.Family!.Predict(-rows.Score(row, point));
             var target = _estimand switch
             {
                 "ate" => 1,
@@ -137,7 +141,7 @@ internal sealed class PropensityWeights : IAnalysis
     {
         var records = _selection.Apply(patients);
         var rows = _model.Tabulate(CreateDesign(state), records, Compute(state, records));
-        return [.. ArmSums.Sum(rows, arm: 0), .. ArmSums.Sum(rows, arm: 1)];
+        return [.. HospitalBalance.Sum(rows), .. ArmSums.Sum(rows, arm: 0), .. ArmSums.Sum(rows, arm: 1)];
     }
 
     // The mean of an indicator in one arm is a count, so it is hidden if that count is small.

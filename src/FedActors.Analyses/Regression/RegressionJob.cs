@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
@@ -25,6 +26,7 @@ internal sealed class RegressionJob
         Settings = RegressionSettings.Read(job);
         foreach (var model in Models)
             model.AddTo(Selection);
+        Selection.Outcome = Settings.Model.Outcome;
         if (Settings.FamilyName == "binomial")
             Selection.Event = Settings.Model.Outcome;
         if (Settings.Weights is { } weights)
@@ -55,6 +57,7 @@ internal sealed class RegressionJob
     public IEnumerable<IAnalysis> ListParts()
     {
         yield return Cohort;
+        yield return new CheckHospitals(Job, Cohort);
         if (_propensity is not null)
         {
             yield return _propensity.Fitting;
@@ -63,6 +66,8 @@ internal sealed class RegressionJob
         yield return Fitting;
         yield return new Publication(
             DescribeLimits(), (state, result) => new RegressionReport(this, state).AddTo(result));
+        if (!Settings.Model.Formula.HasHospitalStrata && Settings.Model.Survival is null)
+            yield return new CheckIntercepts(this);
         if (Settings.IsByHospital)
             yield return new ByHospital(this);
     }

@@ -181,8 +181,8 @@ internal sealed class RegressionReport
         if (final.Sums.Counts.Overlapping > 0 && Model.Survival is { Start: null })
             yield return (FaultNumber.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
-        if (Errors != StandardErrors.Model
-            && _job.Cohort.Read(_state).FindSmallGroup(Precision.EnoughPatients) is var (rare, _))
+        var rareGroups = _job.Cohort.Read(_state).ListSmallGroups(Precision.EnoughPatients);
+        if (Errors != StandardErrors.Model && rareGroups.FirstOrDefault().Grouping is { } rare)
             yield return (FaultNumber.FewClusters, $"A group of '{rare.Name}' has fewer than "
                 + $"{Precision.EnoughPatients} patients. Robust errors can then be far too small.");
         if (_method.IsNegativeBinomial && _fit.FirstTheta == 0)

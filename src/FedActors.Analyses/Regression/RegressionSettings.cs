@@ -60,13 +60,8 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
         };
     }
 
-    private static FormulaModel ReadPropensity(Formula formula)
-    {
-        // A hospital with only one arm would have no finite intercept, and nobody could be told so.
-        if (formula.HasHospitalStrata)
-            throw formula.Refuse("A propensity model cannot have strata(hospital).", "Put it into job.formula.");
-        return new FormulaModel(formula, new FitMethod(new Family.Binomial(), Columns: 0));
-    }
+    private static FormulaModel ReadPropensity(Formula formula) =>
+        new(formula, new FitMethod(new Family.Binomial(), Columns: 0));
 
     private void CheckCombination(AnalysisSettings keys, FitMethod method)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
@@ -66,6 +67,7 @@ internal sealed class SurvivalJob
     public IEnumerable<IAnalysis> ListParts()
     {
         yield return Cohort;
+        yield return new CheckHospitals(Job, Cohort);
         var work = new Disclosure(MostRounds: 0) { Work = ["compares survival", $"Formula: {Formula.Text}"] };
         yield return new Publication(work, Describe);
         if (!Times.IsEmpty)

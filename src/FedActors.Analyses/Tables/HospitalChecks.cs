@@ -5,8 +5,6 @@
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
 using System.Text.RegularExpressions;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Tables;
@@ -33,17 +31,6 @@ public static partial class HospitalChecks
         |^id[ _.-]*(patient|pat|paciente|subject|person)$
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PatientName();
-
-    /// <summary>The advice for a hospital at which the federation's model <see cref="IsWorseThanChance"/>.</summary>
-    public const string SwappedTarget = "the outcomes contradict those of the other hospitals. Check whether this "
-        + "hospital has swapped yes and no in the target.";
-
-    /// <summary>Whether a model clearly ranks negative patients above positive ones. A model does not do this to
-    /// patients that it has learnt from, unless the other hospitals taught it the opposite.</summary>
-    public static bool IsWorseThanChance(Predictions trained) =>
-        trained.Truth is { Kind: OutcomeKind.Binary, Labels: var labels }
-        && Math.Min(labels.Count(0.0), labels.Count(1.0)) >= Enough / 4
-        && RatioEstimate.Auroc(trained.Answers.Span, labels, []).Interval.High < 0.5;
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
     public static bool IsPatientName(string column) => PatientName().IsMatch(column);

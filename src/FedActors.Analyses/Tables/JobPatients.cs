@@ -21,6 +21,9 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
     public Action<JobPlan, GlobalModel, Predictions>? OnTested { get; init; }
 
+    /// <summary>Hears what a check has found here, perhaps more than once. It never throws.</summary>
+    public Action<OwnFinding> OnFinding { get; init; } = _ => { };
+
     /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
 

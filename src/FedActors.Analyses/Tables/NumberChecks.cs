@@ -34,8 +34,7 @@ internal static partial class NumberChecks
         if (values.Count < Enough)
             return null;
         (values[0], values[^1]) = column.Range(rows);
-        var bins = values.CountBy(value => value).Select(same => (same.Key, same.Key, (long)same.Value)).ToList();
-        var areWhole = bins.Count > 2 && values.TrueForAll(double.IsInteger);
+        var areWhole = values.Distinct().Count() > 2 && values.TrueForAll(double.IsInteger);
         if (areWhole && values.TrueForAll(IsDate))
             return $"'{column.Name}' seems to hold dates, but counts as a number. Compute an age or a number of days "
                 + $"from strptime({name}::text, '%Y%m%d').";
@@ -46,7 +45,7 @@ internal static partial class NumberChecks
             return AdviseOnFarGroup(column.Name, "largest");
         if (HasFarBottom(values))
             return AdviseOnFarGroup(column.Name, "smallest");
-        return HaveTwoScales(bins) ? TwoScalesAdvice(column.Name) : null;
+        return HaveTwoScales(values) ? TwoScalesAdvice(column.Name) : null;
     }
 
     /// <summary>Whether some of these sorted values lie far from the rest.</summary>
@@ -71,14 +70,17 @@ internal static partial class NumberChecks
             if (gap == 0 || ++different < 2 || 2 * k < sorted.Count)
                 continue;
             var isGroup = sorted.Count - k >= FewValues || k + 1 < sorted.Count && sorted[k + 1] == sorted[k];
+            var range = sorted[k - 1] - sorted[0];
+            var hasLongTail = sorted[k / 2] - sorted[0] < 0.45 * range;
             var widths = (isGroup, different >= Enough) switch
             {
                 (true, true) => 0.5,
                 (true, false) when 4 * k > 3 * sorted.Count => 2,
                 (true, false) => 20,
+                _ when hasLongTail => 10,
                 _ => 3,
             };
-            if (gap > widths * (sorted[k - 1] - sorted[0]))
+            if (gap > widths * range)
                 return true;
         }
         return false;
@@ -90,24 +92,26 @@ internal static partial class NumberChecks
 
     /// <summary>Whether positive values fall into two groups with a wide gap between them. Zeros do not count.
     /// </summary>
-    /// <param name="bins">The ranges that hold values, in rising order, with the number of their values.</param>
-    public static bool HaveTwoScales(List<(double From, double To, long Count)> bins)
+    /// <param name="sorted">In rising order.</param>
+    public static bool HaveTwoScales(List<double> sorted)
     {
-        if (bins.Exists(bin => bin.From < 0 && bin.To <= 0))
+        if (sorted[0] < 0)
             return false;
-        bins = bins.FindAll(bin => bin.To > 0);
-        var (all, below) = (bins.Sum(bin => bin.Count), 0L);
-        for (var k = 1; k < bins.Count; k++)
+        var values = sorted.Where(value => value > 0).CountBy(value => value).ToList();
+        var all = values.Sum(value => value.Value);
+        var below = 0;
+        for (var k = 1; k < values.Count; k++)
         {
-            below += bins[k - 1].Count;
-            if (bins[k].From > Factor * bins[k - 1].To && Math.Min(below, all - below) >= Math.Max(Enough, all / 100)
-                && (2 * below > all ? k : bins.Count - k) >= FewValues)
+            below += values[k - 1].Value;
+            var isGap = values[k].Key > Factor * values[k - 1].Key;
+            var valuesOfLargerGroup = 2 * below > all ? k : values.Count - k;
+            if (isGap && Math.Min(below, all - below) >= Math.Max(Enough, all / 100) && valuesOfLargerGroup >= FewValues)
                 return true;
         }
         return false;
     }
 
-    public static string TwoScalesAdvice(string column) =>
+    private static string TwoScalesAdvice(string column) =>
         $"The values of '{column}' fall into two groups that lie far apart. Check whether they have different units, "
         + "or whether one group stands for missing values.";
 

@@ -72,10 +72,8 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
     /// <param name="onlyLearnable">Whether to leave out a record whose target the model cannot learn. A trainer does
     /// so, because a refusal would reveal that record. Without noise, the job's first sum reports such records.</param>
-    /// <param name="lostRows">Receives the unusable records of the patients who stay.</param>
     public Records Usable(
-        Preparation preparation, IDictionary<string, int>? leftOut = null, bool onlyLearnable = false,
-        List<(int Patient, string Reason)>? lostRows = null)
+        Preparation preparation, IDictionary<string, int>? leftOut = null, bool onlyLearnable = false)
     {
         var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
         var needed = preparation.Inputs
@@ -96,7 +94,6 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
                 if (why.Length > 0)
                 {
                     reason = why;
-                    lostRows?.Add((Patients[i], why));
                     continue;
                 }
                 number += Patients[i] == last ? 0 : 1;
@@ -106,7 +103,6 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
             }
             if (last == Patients[i])
                 continue;
-            lostRows?.RemoveRange(lostRows.Count - (next - i), next - i);
             if (leftOut is not null)
                 leftOut[reason] = (leftOut.TryGetValue(reason, out var before) ? before : 0) + 1;
         }

@@ -17,8 +17,6 @@ namespace FedActors.Analyses.Training;
 /// </summary>
 public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
 {
-    private const int RoundOfCheck = 5;
-
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
     private static readonly ConcurrentBag<TrainingScratch> Idle = [];
@@ -33,8 +31,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     private IModel? _model;
     private ElementType _element;
     private bool _averagesRows;
-    private readonly Action<string>? _log;                                      // null in a simulation
-    private readonly string _query = "";
+    private readonly string? _query;                                            // null in a simulation
 
     /// <param name="records">The patients that the hospital trains on.</param>
     /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
@@ -46,12 +43,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     /// <param name="heldOut">The patients that it evaluates on; null to evaluate on the training patients.</param>
     public TabularTrainer(PatientTable table, PatientTable? heldOut = null) => (_table, _heldOut) = (table, heldOut);
 
-    /// <summary>For a hospital's node, which has a log and a query.</summary>
-    internal TabularTrainer(Records records, Records heldOut, Action<string> log, string query) : this(records, heldOut)
-    {
-        _log = log;
-        _query = query;
-    }
+    /// <summary>For a hospital's node, which has a query, and a log for advice.</summary>
+    internal TabularTrainer(Records records, Records heldOut, string query) : this(records, heldOut) => _query = query;
 
     /// <inheritdoc />
     public int Patients => _table.Units;
@@ -69,7 +62,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
         _model = ModelCatalog.Create(job.Model);
         return ValueTask.FromResult(new Readiness(null, _table.Rows)
         {
-            Notes = _log is not null ? [.. NotesOn(Preparation.Of(job.Model), job.Patients)] : [],
+            Notes = [.. Advise(job)],
         });
     }
 
@@ -85,19 +78,14 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
     }
 
     /// <summary>Doubts about the prepared table, for the hospital's own log.</summary>
-    internal IEnumerable<string> Advise(JobPlan job, double[] parameters)
-    {
-        if (_log is null)
-            return [];
-        var notes = NotesOn(Preparation.Of(job.Model), job.Patients);
-        var isSwapped = HospitalChecks.IsWorseThanChance(ModelCatalog.Create(job.Model).Predict(parameters, _table));
-        return isSwapped ? notes.Append(HospitalChecks.SwappedTarget) : notes;
-    }
+    internal IEnumerable<string> Advise(JobPlan job) => _query is null ? [] : NotesOn(Preparation.Of(job.Model));
 
-    private IEnumerable<string> NotesOn(Preparation preparation, long patients) =>
-        PreparationStatistics.Differences(preparation, _records!, patients, _preparedWithNoise)
-            .Append(ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false))
-            .Append(ColumnChecks.CensoredEvent(preparation.Target, _query)).OfType<string>()
+    private IEnumerable<string> NotesOn(Preparation preparation) =>
+        new[]
+            {
+                ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false),
+                ColumnChecks.CensoredEvent(preparation.Target, _query!),
+            }.OfType<string>()
             .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
             .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
             .Concat(ColumnChecks.UnknownWords(preparation, _records!))
@@ -166,8 +154,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
             var numbers = element == ElementType.Float64
                 ? MemoryMarshal.Cast<byte, double>(update.Span)
                 : new double[LocalTraining.LengthOf(job.Training, model)];
-            if (_log is not null)
-                CheckTarget(task);
             var steps = 0;
             var trained = LocalTraining.RunToLastFinite(
                 job.Training, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
@@ -186,16 +172,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
         {
             Idle.Add(scratch);
         }
-    }
-
-    // Warns if this hospital may have swapped yes and no in its target. After a few rounds, the model follows the other
-    // hospitals. It then predicts worse than chance at this hospital.
-    private void CheckTarget(TrainingTask task)
-    {
-        var job = task.Job;
-        if (job.Privacy.Mode == PrivacyMode.Off && task.Round == Math.Min(RoundOfCheck, job.Training.Rounds)
-            && HospitalChecks.IsWorseThanChance(Model.Predict(NumbersOf(task.Model, _element), _table)))
-            _log!($"Job {job.Name}: {HospitalChecks.SwappedTarget}");
     }
 
     /// <inheritdoc />

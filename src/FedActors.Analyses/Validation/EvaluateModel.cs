@@ -1,3 +1,4 @@
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Survival;
 using FedActors.Core.Evaluation;
@@ -9,7 +10,8 @@ namespace FedActors.Analyses.Validation;
 
 /// <summary>
 /// The hospitals test the final model in the two sums of a <see cref="ModelTest"/>, without noise. They use their
-/// held-out patients, or the training patients if nobody is held out. <see cref="CountPatients"/> must come first.
+/// held-out patients, or the training patients if nobody is held out. <see cref="TabulatePatients"/> must come
+/// first.
 /// </summary>
 /// <param name="planIn">The job with its inputs decided.</param>
 public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
@@ -35,7 +37,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         if (FindObstacle(state) is { } obstacle)
             return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test {NameTested(plan)}. {obstacle}");
         var sums = state.Find<TestSums>()!;
-        var usesHeldOut = state.Find<Census>()!.HeldOut > 0;
+        var usesHeldOut = state.Find<TrainingCohort>()!.HeldOut > 0;
         result = Ask(state).Test.Publish(sums.Histogram, sums.Measures!, result);
         if (result.Metrics is not { } metrics)
             return result.Warn(FaultNumber.NotEvaluated, "The hospitals' test has no metrics, because fewer than "
@@ -43,6 +45,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         result = result with { Evaluation = new TestedPatients(usesHeldOut, sums.Patients) };
         if (!usesHeldOut)
             result = result.Warn(FaultNumber.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
+        result = ScoreCheck.Warn(result, sums.Contradictions);
         return WarnOfBias(WarnOfOtherOutcomes(result, sums), metrics, sums.Patients);
     }
 
@@ -93,15 +96,15 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     private string? FindObstacle(State state)
     {
         var plan = planIn(state);
-        var census = state.Find<Census>()!;
+        var cohort = state.Find<TrainingCohort>()!;
         var sums = state.Find<TestSums>();
         if (FindObstacle(plan, state) is { } obstacle)
             return obstacle;
         if (sums?.Failures > 0)
             return DescribeFailures(sums.Failures);
-        if (plan.Model.Kind == ModelKind.External && (census.HeldOut == 0 || sums?.Patients == 0))
+        if (plan.Model.Kind == ModelKind.External && (cohort.HeldOut == 0 || sums?.Patients == 0))
             return "No program sent predictions for held-out patients.";
-        var patients = sums?.Patients ?? (census.HeldOut > 0 ? census.HeldOut : census.Used);
+        var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
         var fewest = FederatedEvaluation.FindFewestPatients(plan);
         return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;
     }
@@ -109,9 +112,9 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     private TestQuestion Ask(State state)
     {
         var plan = planIn(state);
-        var census = state.Find<Census>()!;
-        var test = ModelTest.Create(plan, census.Outcome, census.Threshold);
-        var predictor = FinalPredictions.CreatePredictor(plan, state.Weights, usesHeldOut: census.HeldOut > 0);
+        var cohort = state.Find<TrainingCohort>()!;
+        var test = ModelTest.Create(plan, cohort.Outcome, cohort.Threshold);
+        var predictor = FinalPredictions.CreatePredictor(plan, state.Weights, usesHeldOut: cohort.HeldOut > 0);
         return new TestQuestion(predictor, test, state.Find<TestSums>()?.Histogram);
     }
 }

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Checks;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
@@ -39,7 +40,7 @@ internal sealed class TestPredictions(JobPlan job, Func<State, TestedModel?> mod
             return result.Warn(FaultNumber.NotEvaluated,
                 $"The test has no metrics, because fewer than {job.MinimumCount} patients have one of the outcomes.");
         result = result with { Evaluation = new TestedPatients(HeldOut: true, sums.Patients) };
-        return EvaluateModel.WarnOfOtherOutcomes(result, sums);
+        return EvaluateModel.WarnOfOtherOutcomes(ScoreCheck.Warn(result, sums.Contradictions), sums);
     }
 
     private TestQuestion Ask(State state)

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Studies;
@@ -12,7 +13,7 @@ internal delegate ValueTask<Predictions?> Predictor(JobPatients patients, Cancel
 /// <param name="Histogram">The first sum; null while it is asked for.</param>
 internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]? Histogram) : ITableQuestion
 {
-    private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, TallyAt = 3;
+    private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, TallyAt = 4;
 
     public int Length => TallyAt + CreateTally().Length;
 
@@ -24,7 +25,9 @@ internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]?
         var tally = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
         var sums = new TestSums(
             sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], tally.Counts);
-        return Histogram is null ? sums : sums with { Histogram = Histogram, Measures = tally };
+        return Histogram is null
+            ? sums
+            : sums with { Histogram = Histogram, Measures = tally, Contradictions = sum.Totals[ContradictionsAt] };
     }
 
     public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
@@ -43,6 +46,7 @@ internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]?
             Test.Measure(rows, Histogram, tally);
         answer.Span[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
+        answer.Span[ContradictionsAt] = Histogram is null ? 0 : ScoreCheck.Count(rows, patients);
         tally.Write(answer.Span[TallyAt..]);
     }
 }
@@ -54,4 +58,7 @@ internal sealed record TestSums(double Patients, double Failures, double OtherOu
 {
     /// <summary>Null before the second sum.</summary>
     public Tally? Measures { get; init; }
+
+    /// <summary>The hospitals whose outcomes contradict the model.</summary>
+    public double Contradictions { get; init; }
 }

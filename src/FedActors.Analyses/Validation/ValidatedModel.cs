@@ -83,6 +83,7 @@ internal sealed class ValidatedModel : IValidated
         foreach (var target in Target.Columns.Select(Read))
         {
             selection.Need(Key, target);
+            selection.Outcome ??= target;
             selection.Count(new Grouping(Key, new Variable(target)));
             var classes = target.Levels.Select(Target.Classes.Contains).ToList();
             selection.Refuse(target.Test(value => !IsKnown(value, classes)), Key,

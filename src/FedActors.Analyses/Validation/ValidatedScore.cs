@@ -44,6 +44,7 @@ internal sealed class ValidatedScore : IValidated
     public void AddTo(Selection selection)
     {
         selection.Need("target", _target);
+        selection.Outcome = _target;
         selection.Need("prediction", _prediction with { Reason = "no prediction" });
         selection.Count(new Grouping("target", new Variable(_target)));
         if (Outcome != OutcomeKind.Binary)

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
@@ -37,6 +38,7 @@ internal sealed class ValidationJob
     {
         var cohort = new CountCohort(_job, _selection);
         yield return cohort;
+        yield return new CheckHospitals(_job, cohort);
         yield return new Publication(_model.Limits, _model.Describe);
         if (_model.Outcome != OutcomeKind.Nothing)
         {

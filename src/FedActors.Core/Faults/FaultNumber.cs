@@ -119,6 +119,10 @@ public enum FaultNumber
     AssumptionDoubtful = 4102,
     EstimateMissing = 4103,
     ModelHoldsRows = 4104,
+    HospitalDiffers = 4108,
+    OutcomeContradicts = 4112,
+    HospitalWithoutPatients = 4116,
+    HospitalConfounds = 4120,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,

@@ -108,6 +108,8 @@ public readonly record struct ParticipationState
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, tooLarge.ToString(), tooLarge.Number);
         if ((RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString(), refusal.Number);
+        if (RefuseFewHospitals(round, facts) is { } tooFew)
+            return Refuse(tooFew.Number, $"{tooFew.What} {tooFew.Fix}", DropReason.PrivacyRefused);
         if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
             return Refuse(FaultNumber.SecureSumsRequired,
                 "The job asks for plain sums, and this hospital sends none (job.secure-aggregation.enabled, "
@@ -144,6 +146,15 @@ public readonly record struct ParticipationState
     {
         var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
         return limits is null ? null : PolicyRules.CheckSize(limits, round.Run.Limits).Refusal;
+    }
+
+    // The count is a total, so this refusal reveals nothing about this hospital. A simulation has no limits.
+    private static Fault? RefuseFewHospitals(RoundTask round, HospitalFacts facts)
+    {
+        if (facts is { Policy: null, Updates: null })
+            return null;
+        var minimum = facts.Policy?.MinimumCohort ?? RemainingHospitals.UsualMinimum;
+        return round.State.Find<RemainingHospitals>()?.Check(minimum);
     }
 
     // The rules about the whole job. Its steps share one budget, and each serves the algorithm that the job names.

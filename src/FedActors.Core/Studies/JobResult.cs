@@ -105,6 +105,10 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The content of <c>result.json</c>. The hub's database holds the same bytes.</summary>
     public byte[] ToBytes() => [.. JsonSerializer.SerializeToUtf8Bytes(this, ResultJson.Indented), (byte)'\n'];
 
+    /// <summary>The hospitals whose patients are in the result. With noise, only those that took part are known.
+    /// </summary>
+    public int CountHospitals() => Patients?.Hospitals ?? Hospitals.Length;
+
     /// <summary>The result with one more warning.</summary>
     public JobResult Warn(FaultNumber number, string text) =>
         this with { Warnings = Warnings.Add(new Warning(number.Code(), text)) };

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
 namespace FedActors.Core.Studies;
@@ -19,4 +20,20 @@ public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
 public sealed record FixedHospitals(ImmutableArray<string> Names)
 {
     public ImmutableArray<HospitalId> ToIds() => [.. Names.Select(name => new HospitalId(name))];
+}
+
+/// <summary>The finding that some hospitals gave no used patient. Later sums hold only the others, and a few hospitals
+/// could read each other's share. So each hospital compares their number with its policy.</summary>
+/// <param name="Hospitals">Those that gave a used patient.</param>
+/// <param name="Causes">What has removed the other hospitals, in a sentence. It names no hospital.</param>
+public sealed record RemainingHospitals(int Hospitals, string Causes)
+{
+    /// <summary>The <c>minimum-cohort</c> of a policy that names none.</summary>
+    public const int UsualMinimum = 3;
+
+    /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
+    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(FaultNumber.CohortBelowPolicy,
+        PeerText.Safe($"The job needs patients of at least {minimum} hospitals (minimum-cohort), but only {Hospitals} "
+            + $"gave a used patient. Their sums would reveal their own figures. {Causes}"),
+        "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");
 }

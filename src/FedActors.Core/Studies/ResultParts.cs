@@ -10,6 +10,9 @@ namespace FedActors.Core.Studies;
 public sealed record PatientCounts(
     double Total, double Used, double HeldOut, double? Events, ImmutableArray<LeftOutPatients> LeftOut)
 {
+    /// <summary>The hospitals that gave a used patient; null with noise.</summary>
+    public int? Hospitals { get; init; }
+
     /// <summary>The rows of the used patients; null if each has one row.</summary>
     public double? Rows { get; init; }
 

@@ -138,11 +138,15 @@ internal sealed class HospitalConsole(
             FaultNumber.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
     };
 
-    private IResult ShowInbox(Visit visit) =>
-        visit.Show<InboxPage>("Inbox", new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds));
+    private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(started));
+
+    private IResult ShowInbox(Visit visit) => visit.Show<InboxPage>(
+        "Inbox", new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings));
 
     private IResult ShowStudy(Visit visit, string study) =>
-        visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds));
+        visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds, HasFindings));
+
+    private bool HasFindings(string job) => Snapshots.ListFindings(job).Count > 0;
 
     private IResult ShowJob(Visit visit, string study, string job)
     {
@@ -150,9 +154,10 @@ internal sealed class HospitalConsole(
         var text = review.FindText(job);
         var name = $"{study}.{job}";
         var result = _results.Find(name);
-        var test = new SnapshotStore(HospitalPatients.LocateSnapshots(started)).FindTest(name);
+        var test = Snapshots.FindTest(name);
         var asked = review.Reader.ReadJob(review.Study.Signed, text, name);
-        return visit.Show<JobPage>($"Job {job}", new JobPage.Model(review, asked, text, result, test));
+        var model = new JobPage.Model(review, asked, text, result, test, Snapshots.ListFindings(name));
+        return visit.Show<JobPage>($"Job {job}", model);
     }
 
     private IResult ShowReport(Visit visit, string study, string job)

@@ -8,9 +8,6 @@ namespace FedActors.Reports.Comparisons;
 /// <summary>The metrics of a model on held-out patients, with intervals of 95 %.</summary>
 public sealed record ComparedMetrics : TestedMetrics
 {
-    // With fewer patients, chance can make a model seem or be worse than guessing.
-    private const int Enough = 30;
-
     [JsonConstructor]
     public ComparedMetrics()
     {
@@ -123,16 +120,6 @@ public sealed record ComparedMetrics : TestedMetrics
         ComparedMetrics compared => compared,
         _ => new ComparedMetrics(metrics),
     };
-
-    /// <summary>
-    /// The hospitals that may have swapped yes and no. The federated model is better than chance over all patients. But
-    /// it is clearly worse than chance at these hospitals, or their own models are.
-    /// </summary>
-    /// <param name="alone">Each hospital's own model, on the held-out patients of all.</param>
-    public IEnumerable<string> Contradicting(IEnumerable<ComparedMetrics> alone) => AurocInterval is { Low: > 0.5 }
-        ? (ByHospital ?? []).Concat(alone.Where(one => one.TrainedOn >= Enough))
-            .Where(one => one is { N: >= Enough, AurocInterval.High: < 0.45 }).Select(one => one.Hospital!).Distinct()
-        : [];
 }
 
 /// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>

@@ -29,7 +29,7 @@ public sealed class FolderTests
         "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Studies Rounds Approvals "
             + "Machines Hub Hospital")]
     [TestCase("FedActors.Analyses", "FedActors.Analyses",
-        "Numerics Tables Formulas Models Groups Describe Training Regression Survival Validation Export .")]
+        "Numerics Tables Formulas Models Groups Checks Describe Training Regression Survival Validation Export .")]
     [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]
     [TestCase("FedActors.Actors", "FedActors.Actors",
         "Configuration Logs Storage Site . Membership Transport Operations Backups")]

@@ -42,18 +42,6 @@ public class ColumnChecksTests
         ColumnChecks.CensoredEvent(new TargetPlan { Time = "AVAL", Event = name }, query) is not null;
 
     [Test]
-    public void A_large_hospital_with_another_unit_is_named()
-    {
-        // A fifth of the patients, in other units: the mean and deviation of all patients are far from the others' 50 and 10.
-        var own = new Column("x", [.. Enumerable.Range(0, Rows).Select(i => 88.4 * (40 + i % 21))]);
-        int[] rows = [.. Enumerable.Range(0, Rows)];
-        var preparation = new Preparation(
-            [new InputPlan("x") { Kind = ColumnKind.Number, Centre = 924, Scale = 1760, Fill = 924 }], new TargetPlan { Column = "ill" });
-        Assert.That(PreparationStatistics.Differences(preparation, new Records(new Table([own], Rows), rows, rows), 5 * Rows).Single(),
-            Does.Contain("Check their unit"));
-    }
-
-    [Test]
     public void Numbers_that_count_the_patients_of_each_hospital_are_no_input()
     {
         int[][] hospitals = [[.. Enumerable.Range(0, 30)], [.. Enumerable.Range(30, 30)]];

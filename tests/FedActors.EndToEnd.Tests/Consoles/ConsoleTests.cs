@@ -128,6 +128,32 @@ public sealed class ConsoleTests : StudyFixture
     }
 
     [Test]
+    public async Task Only_the_officer_of_the_hospital_that_differs_reads_the_details()
+    {
+        await StartAsync();
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            var rows = Enumerable.Range(0, 60).Select(nr => $"{nr},{(hospital == "paris" ? 7 : nr % 10)},{"ab"[nr % 2]}");
+            File.WriteAllLines(Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
+        }
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+
+        Research($"job run {In("table.conf")} --study trial --out {In("table")}");
+
+        Assert.That(File.ReadAllText(In("table/result.json")), Does.Contain("At one hospital").And.Contain("is constant"));
+        foreach (var hospital in SmallFederation.Hospitals)
+        {
+            using var officer = new ConsoleClient(InviteOfficer(hospital));
+            await officer.LogInAsync();
+            var inbox = (await officer.GetAsync("")).Html;
+            var page = (await officer.GetAsync("studies/trial/jobs/table")).Html;
+            Assert.That(inbox.Contains("Check your data"), Is.EqualTo(hospital == "paris"), hospital);
+            Assert.That(page.Contains("All patients here have the value 7."), Is.EqualTo(hospital == "paris"), hospital);
+        }
+    }
+
+    [Test]
     public async Task An_old_approval_page_cannot_undo_the_withdrawal_of_a_colleague()
     {
         await StartAsync();

@@ -47,6 +47,24 @@ public sealed class PaperTests
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"chi-square | {logRank.Statistic:F6} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"prediction | {score.Auroc:F5} ")));
         Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(7));
+        var warnings = Directory.GetDirectories(job.PathOf("out", "results")).SelectMany(one => Read(one).Warnings);
+        Assert.That(warnings.Where(warning => warning.Code is "FA-4086" or "FA-4108" or "FA-4112"), Is.Empty);
+    }
+
+    [TestCase("field/cases/site-faults/job.conf", "'chol' has a heap", 4)]
+    [TestCase("study/cases/hospital-without-column/job.conf", "no value in 'smoker'", 3)]
+    [Category(Needs.SharedData)]
+    public void Real_nodes_warn_of_faulty_data_and_count_the_hospitals_that_gave_patients(
+        string reviewed, string warning, int hospitals)
+    {
+        using var job = new MadeUpJob();
+
+        Succeed("rehearse", SharedFolder.Path($"reviews/1.0/{reviewed}"), "--out", job.Out);
+
+        var result = Read(job.Out);
+        Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains(warning));
+        Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
+            Does.Contain(result.Warnings[0].Code).And.Contain($"</strong> of {hospitals} hospitals"));
     }
 
     [TestCase("target = sick", "predictions=0.1 + 0.4 * task.weights['w'][0] * y, outcomes=y")]

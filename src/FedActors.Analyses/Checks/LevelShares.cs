@@ -1,0 +1,76 @@
+//  Compares the shares of a category's values, or of yes and no, at one hospital and at the others. See Checks.md.
+//      constant:   no patient differs from one value, although the others' patients do.
+//      swapped:    the odds of two values are about the inverse of the others' odds.
+//      shares:     a value is frequent on one side, and rare on the other.
+
+using FedActors.Analyses.Groups;
+
+namespace FedActors.Analyses.Checks;
+
+/// <summary>The shares of one column's values. They follow from the job's first sum.</summary>
+internal sealed class LevelShares
+{
+    // A smaller share is no large difference, however many patients there are.
+    private const double Frequent = 0.1;
+
+    private const double RareFactor = 5;
+
+    // In log odds. Shares of 32 and 68 % differ this much from their swapped form.
+    private const double LeastSwap = 1.5;
+
+    private readonly Level[] _levels;
+
+    /// <param name="own">A category, or a column of 0 and 1.</param>
+    /// <param name="all">The same column at all hospitals.</param>
+    public LevelShares(ColumnSizes own, ColumnSizes all)
+    {
+        var names = own.IsCategory ? own.Input.Values : ["no", "yes"];
+        _levels = [.. names.Select(CompareLevel)];
+
+        Level CompareLevel(string name, int k)
+        {
+            var here = new Share(own.Levels[k], own.Known);
+            return new Level(name, here, new Share(all.Levels[k], all.Known).Without(here));
+        }
+    }
+
+    /// <summary>How this hospital's shares differ from the others'; null if they do not.</summary>
+    public Finding? Compare(Chance chance)
+    {
+        if (Array.FindAll(_levels, level => level.Own.Count > 0) is [var only]
+            && chance.IsAbsent(only.Own.Rest, only.Others.Rest))
+            return new Finding(Difference.Constant, $"{only}");
+        foreach (var (k, first) in _levels.Index())
+        {
+            if (Array.Find(_levels[..k], second => IsSwapped(first, second, chance)) is { } swapped)
+                return new Finding(Difference.Swapped, $"{swapped} {first}");
+        }
+        var unlike = Array.Find(
+            _levels, level => IsRare(level.Own, level.Others, chance) || IsRare(level.Others, level.Own, chance));
+        return unlike is null ? null : new Finding(Difference.Shares, $"{unlike}");
+    }
+
+    private static bool IsRare(Share rare, Share frequent, Chance chance) =>
+        rare.Total > 0 && chance.BoundBelow(frequent) > Math.Max(Frequent, RareFactor * chance.BoundAbove(rare));
+
+    private static bool IsSwapped(Level first, Level second, Chance chance)
+    {
+        if (Math.Min(first.Own.Value + second.Own.Value, first.Others.Value + second.Others.Value) < Frequent)
+            return false;
+        // Half a patient in each cell keeps the odds finite (Haldane).
+        double[] cells = [first.Own.Count, second.Own.Count, first.Others.Count, second.Others.Count];
+        cells = Array.ConvertAll(cells, count => count + 0.5);
+        var own = Math.Log(cells[0] / cells[1]);
+        var others = Math.Log(cells[2] / cells[3]);
+        var error = Math.Sqrt(cells.Sum(count => 1 / count));
+        var distance = Math.Abs(own - others);
+        var distanceIfSwapped = Math.Abs(own + others);
+        return distance > Math.Max(LeastSwap, chance.Errors * error) && distanceIfSwapped < distance / 2;
+    }
+
+    private sealed record Level(string Name, Share Own, Share Others)
+    {
+        public override string ToString() =>
+            $"{Own} of the patients here have '{Name}', and {Others} at the other hospitals.";
+    }
+}

@@ -1,0 +1,106 @@
+//  Compares one hospital's numbers with those of the others. See Checks.md.
+//      constant:   no patient differs from one value, although the others' patients do.
+//      heap:       one value is far more frequent than the next, and the others have no such value.
+//      far:        the means lie far apart, as they are or as logarithms. Another unit shifts the logarithms.
+
+using FedActors.Core.Numerics;
+
+namespace FedActors.Analyses.Checks;
+
+/// <summary>The sums of one column of numbers, at one hospital or at several.</summary>
+/// <param name="Logarithms">Of the sizes of the numbers, without zeros.</param>
+/// <param name="Mode">The patients with a hospital's most frequent value. A constant hospital adds nothing, so that it
+/// hides no other hospital's heap.</param>
+/// <param name="Excess">How many more patients have that value than the next most frequent one.</param>
+internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Share Mode, double Excess)
+{
+    /// <summary>The length of <see cref="ToNumbers"/>.</summary>
+    public const int Length = 2 * PowerSums.Length + 3;
+
+    // A heap holds this share of the patients more than the others' heaps, and this many times their share.
+    private const double LeastHeap = 0.05, HeapFactor = 2.5;
+
+    // Rounded values are frequent too, but no single one is this many times as frequent as the next.
+    private const double Peak = 3;
+
+    // Means lie far apart if they differ by this many deviations, or by this factor.
+    private const double FarDeviations = 1.6, FarFactor = 4;
+
+    private Share Heap => new(Excess, Mode.Total);
+
+    /// <summary>The most frequent value. Only a hospital's own profile has it.</summary>
+    private double MostFrequent { get; init; }
+
+    /// <param name="values">One for each row of the sample.</param>
+    public static NumberProfile Add(PatientSample sample, double[] values)
+    {
+        var logarithms = Array.ConvertAll(values, value => value == 0 ? double.NaN : Math.Log(Math.Abs(value)));
+        var sums = PowerSums.Add(sample, values);
+        var frequent = sample.Records.Patients.Zip(values).Where(row => !double.IsNaN(row.Second)).Distinct()
+            .CountBy(row => row.Second).OrderByDescending(value => value.Value).Take(2).ToList();
+        var profile = new NumberProfile(sums, PowerSums.Add(sample, logarithms), Mode: default, Excess: 0)
+        {
+            MostFrequent = frequent.FirstOrDefault().Key,
+        };
+        return frequent is [var first, var second]
+            ? profile with { Mode = new Share(first.Value, sums.Patients), Excess = first.Value - second.Value }
+            : profile;
+    }
+
+    public static NumberProfile Read(ReadOnlySpan<double> numbers) => new(
+        PowerSums.Read(numbers), PowerSums.Read(numbers[PowerSums.Length..]),
+        new Share(numbers[Length - 3], numbers[Length - 2]), numbers[Length - 1]);
+
+    public double[] ToNumbers() => [.. Values.ToNumbers(), .. Logarithms.ToNumbers(), Mode.Count, Mode.Total, Excess];
+
+    /// <summary>How this hospital's numbers differ from the others'; null if they do not.</summary>
+    public Finding? Compare(NumberProfile others, Chance chance)
+    {
+        var isConstant = Mode.Total == 0;
+        if (isConstant && chance.IsAbsent(new Share(0, Values.Patients), others.Mode.Rest))
+            return new Finding(Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
+        if (HasHeap(others, chance))
+            return new Finding(Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
+        if (LiesFar(others, chance))
+            return new Finding(Difference.Far,
+                $"The mean is {Round(Values.Mean)} here, and {Round(others.Values.Mean)} at the other hospitals.");
+        // If most hospitals have the heap, only those without it notice.
+        if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
+            return new Finding(Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
+        return null;
+    }
+
+    private static string Write(double value) => NumberText.Of(value);
+
+    private static string Round(double value) => NumberText.Of(value, 2);
+
+    // The median lies within one deviation of the mean (Cantelli). So a hospital beyond that distance differs from
+    // most patients of the others, and a sound hospital is not blamed for a faulty one among them.
+    private static bool IsApart(PowerSums own, PowerSums others, Chance chance)
+    {
+        if (own.Patients == 0 || others.Patients == 0)
+            return false;
+        var error = others.Deviation * Math.Sqrt(1 / own.Patients + 1 / others.Patients);
+        return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.Errors * error);
+    }
+
+    // Another faulty hospital widens the others' deviation. So the hospital's own deviation counts too.
+    private static bool IsDistant(PowerSums own, PowerSums others) =>
+        Math.Abs(own.Mean - others.Mean) > FarDeviations * Math.Sqrt(own.Deviation * others.Deviation);
+
+    private bool HasHeap(NumberProfile others, Chance chance)
+    {
+        var isPeak = Mode.Count >= Peak * (Mode.Count - Excess);
+        var isLarge = Heap.Value >= Math.Max(others.Heap.Value + LeastHeap, HeapFactor * others.Heap.Value);
+        return isPeak && isLarge && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
+    }
+
+    private bool LiesFar(NumberProfile others, Chance chance)
+    {
+        if (IsApart(Values, others.Values, chance) && IsDistant(Values, others.Values))
+            return true;
+        var hasOtherSize = Math.Abs(Logarithms.Mean - others.Logarithms.Mean) > Math.Log(FarFactor);
+        return IsApart(Logarithms, others.Logarithms, chance)
+            && (hasOtherSize || IsDistant(Logarithms, others.Logarithms));
+    }
+}

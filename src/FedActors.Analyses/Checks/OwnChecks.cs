@@ -1,0 +1,30 @@
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Analyses.Checks;
+
+/// <summary>The checks of a job with noise. It has no exact sums, so a hospital can look only at its own rows, and its
+/// findings stay there.</summary>
+public static class OwnChecks
+{
+    // Among fewer patients, a rare value is often absent by chance.
+    private const int EnoughPatients = 100;
+
+    /// <summary>Tells the hospital which of the job's columns are empty or constant.</summary>
+    public static void Run(JobPlan job, JobPatients patients)
+    {
+        var selection = new CountGroups(job).Cohort.Selection;
+        var records = selection.ListCandidates(patients);
+        if (records.Count < EnoughPatients)
+            return;
+        foreach (var column in selection.Watched.Select(one => records.Table.Find(one.Column)).OfType<Column>())
+        {
+            var values = records.Rows.Select(column.Text).OfType<string>().Distinct().Take(2).Count();
+            if (values > 1)
+                continue;
+            var finding = new Finding(values == 0 ? Difference.Empty : Difference.Constant, Figures: "");
+            patients.OnFinding(finding.Describe($"'{column.Name}'"));
+        }
+    }
+}

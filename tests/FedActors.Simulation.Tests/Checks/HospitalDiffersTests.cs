@@ -1,0 +1,179 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+
+namespace FedActors.Simulation.Tests.Checks;
+
+/// <summary>What the checks of the hospitals' data find, and what they leave alone.</summary>
+public sealed class HospitalDiffersTests
+{
+    private const string Logistic = "analysis = regression, family = binomial";
+    private const string Inputs = "age, crp, weight, excess, visits, stage, drug, smoker, treated";
+
+    private const string Everything = $"{Logistic}, formula = "
+        + "\"died ~ age + log2(crp) + weight + excess + visits + stage + drug + smoker + treated\"";
+
+    private static readonly string[] Analyses =
+    [
+        Everything,
+        $"target = died, inputs = [{Inputs}]",
+        "target = died, inputs { age {}, crp.transform = log }",
+        $"analysis = describe, by = died, inputs = [{Inputs}]",
+        "analysis = regression, family = cox, formula = \"Surv(days, died) ~ age + crp\"",
+        "analysis = survival, formula = \"Surv(days, died) ~ drug\", times = [30, 90], where = \"!is.na(crp)\"",
+        "analysis = validate, target = died, prediction = \"plogis(0.05 * age + 0.008 * crp - 4)\"",
+    ];
+
+    private static IEnumerable<TestCaseData> Faults =>
+    [
+        Case("crp", 1, (value, _) => value / 10, "lies far"),
+        Case("crp", 2, (value, _) => value * 10, "lies far"),
+        Case("weight", 1, (value, _) => value * 2.2, "lies far"),
+        Case("weight", 2, (value, _) => value * 1000, "lies far"),
+        Case("excess", 1, (value, _) => value * 10, "lies far"),
+        Case("visits", 1, (value, _) => value * 7, "lies far"),
+        Case("age", 1, (value, _) => 2026 - value, "lies far"),
+        Case("weight", 1, (_, _) => 0, "is constant"),
+        Case("smoker", 2, (_, _) => 0, "is constant"),
+        Case("stage", 1, (_, _) => 1, "is constant"),
+        Case("weight", 1, (value, row) => row % 20 == 0 ? 0 : value, "has a heap"),
+        Case("age", 2, (value, row) => row / 4 % 3 == 0 ? 65 : value, "has a heap"),
+        Case("smoker", 1, (value, _) => 1 - value, "has two values whose shares look swapped"),
+        Case("stage", 1, (value, _) => 2 - value, "has two values whose shares look swapped"),
+        Case("treated", 1, (value, _) => 1 - value, "does not go with the outcome"),
+        Case("weight", 1, (value, row) => row % 100 == 0 ? value : double.NaN, "is empty, or nearly empty"),
+        Case("age", 1, (value, row) => row < 8 ? 999 : value, "has values that lie far from the rest"),
+    ];
+
+    [TestCaseSource(nameof(Analyses))]
+    public async Task Sound_data_give_no_finding(string job)
+    {
+        var clinics = new MadeUpClinics();
+
+        var result = await clinics.RunAsync(job);
+
+        Assert.That(ListFindings(result), Is.Empty);
+        Assert.That(clinics.Dealt.Findings, Is.Empty);
+        Assert.That(result.Patients!.Hospitals, Is.EqualTo(4));
+        Assert.That(result.Methods, Has.One.StartsWith("We analysed 2,000 patients of 4 hospitals."));
+    }
+
+    [TestCaseSource(nameof(Analyses))]
+    public async Task Every_analysis_notices_another_unit_and_only_that_hospital_learns_the_details(string job)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("crp", 1, (value, _) => value / 10);
+
+        var result = await clinics.RunAsync(job);
+
+        Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4108: At one hospital, 'crp' lies far"));
+        var (hospital, finding) = clinics.Dealt.Findings.Single();
+        Assert.That((hospital, finding.Text.Any(char.IsDigit)), Is.EqualTo((0, false)));
+        Assert.That(finding.Details, Does.Match(@"The mean is \d\.?\d? here, and \d\d at the other hospitals"));
+    }
+
+    [TestCaseSource(nameof(Analyses))]
+    public async Task Every_analysis_notices_a_swapped_outcome(string job)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("died", 1, (value, _) => 1 - value);
+
+        var result = await clinics.RunAsync(job);
+
+        Assert.That(ListFindings(result), Has.One.StartsWith("FA-4112: At one hospital, the outcome 'died' contra"));
+        Assert.That(clinics.Dealt.Findings.Select(one => one.Hospital), Is.All.Zero);
+    }
+
+    [TestCaseSource(nameof(Faults))]
+    public async Task A_warning_names_the_column_and_the_kind(
+        string column, int hospitals, Func<double, int, double> change, string kind)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil(column, hospitals, change);
+
+        var result = await clinics.RunAsync(Everything);
+
+        Assert.That(ListFindings(result), Has.One.Contains($"'{column}' {kind}"));
+    }
+
+    [TestCase("days", "analysis = survival, formula = \"Surv(days, died) ~ drug\"")]
+    [TestCase("weight", $"{Logistic}, formula = \"died ~ age\", weights = weight")]
+    [TestCase("weight", "analysis = regression, family = gaussian, formula = \"weight ~ drug + strata(hospital)\"")]
+    public async Task Times_weights_and_outcomes_are_checked_too(string column, string job)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil(column, 1, (value, _) => value * 30);
+
+        Assert.That(ListFindings(await clinics.RunAsync(job)), Has.One.Contains($"one hospital, '{column}' lies far"));
+    }
+
+    [Test]
+    public async Task Hospitals_with_another_case_mix_give_no_finding()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("age", 1, (value, _) => value + 10);
+        clinics.Spoil("crp", 2, (value, _) => value * 1.7);
+        clinics.Spoil("weight", 1, (value, _) => 5 * Math.Round(value / 5));
+        clinics.Spoil("smoker", 1, (_, _) => clinics.Draw(-0.2));
+        clinics.Set("died", row => clinics.Draw(clinics.Score(row) - 0.3 * MadeUpClinics.FindClinic(row)));
+
+        Assert.That(ListFindings(await clinics.RunAsync(Everything)), Is.Empty);
+    }
+
+    [Test]
+    public async Task Large_numbers_with_a_small_spread_look_alike_at_all_hospitals()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("age", 4, (value, _) => 1e12 + value);
+
+        Assert.That(ListFindings(await clinics.RunAsync("analysis = describe, inputs = [age]")), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_result_counts_the_hospitals_that_gave_patients_and_names_the_column_that_removed_one()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("smoker", 1, (_, _) => double.NaN);
+
+        var result = await clinics.RunAsync($"{Logistic}, formula = \"died ~ age + smoker\"");
+
+        Assert.That(result.Patients!.Hospitals, Is.EqualTo(3));
+        Assert.That(result.Methods[0], Does.StartWith("We analysed 1,500 patients of 3 hospitals."));
+        Assert.That($"{result.Warnings[0]}", Does.StartWith("FA-4116: Only 3 of 4").And.Contain("no value in 'smoker'"));
+        Assert.That(clinics.Dealt.Findings.Single().Finding.Text, Does.StartWith("'smoker' is empty"));
+    }
+
+    [TestCase($"{Logistic}, formula = \"died ~ age + log(crp)\"")]
+    [TestCase("target = died, inputs { age {}, crp.missing = drop }")]
+    [TestCase("analysis = describe, by = died, inputs = [age], where = \"!is.na(crp)\"")]
+    [TestCase("analysis = validate, target = died, prediction = \"plogis(age / 100 + crp / 100)\"")]
+    public void A_job_ends_and_names_the_column_if_too_few_hospitals_are_left(string job)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("crp", 3, (_, _) => double.NaN);
+
+        var end = Assert.ThrowsAsync<FaultException>(() => clinics.RunAsync(job))!;
+
+        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("only 1 gave").And.Contain("'crp'"));
+        Assert.That(end.Message, Does.Not.Contain("'age'"));
+        Assert.That(end.ExitCode, Is.EqualTo(ExitCode.Refused));
+    }
+
+    [Test]
+    public void A_formula_that_ends_on_small_groups_names_all_of_them()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Set("smoker", row => row < 3 ? 1 : 0);
+        clinics.Set("stage", row => row < 4 ? 1 + row % 2 : 0);
+
+        var end = Assert.ThrowsAsync<FaultException>(
+            () => clinics.RunAsync($"{Logistic}, formula = \"died ~ smoker + stage\""))!;
+
+        Assert.That(end.Message, Does.Contain("smoker = 1").And.Contain("stage = II,").And.Contain("stage = III"));
+    }
+
+    private static TestCaseData Case(string column, int hospitals, Func<double, int, double> change, string kind) =>
+        new TestCaseData(column, hospitals, change, kind).SetArgDisplayNames(column, $"{hospitals}", kind);
+
+    private static List<string> ListFindings(JobResult result) =>
+        [.. result.Warnings.Where(one => one.Code is "FA-4086" or "FA-4108" or "FA-4112").Select(one => $"{one}")];
+}

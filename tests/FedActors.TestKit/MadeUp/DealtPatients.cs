@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using FedActors.Analyses;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Simulation;
+
+namespace FedActors.TestKit;
+
+/// <summary>A table whose rows a test deals to hospitals. Jobs of exact sums run on it without actors or queries.
+/// </summary>
+public sealed class DealtPatients(JobPlan job, Table table)
+{
+    public int Rows => table.Rows;
+
+    /// <summary>What the last job has found at each hospital, by the hospital's number.</summary>
+    public ConcurrentBag<(int Hospital, OwnFinding Finding)> Findings { get; } = [];
+
+    /// <summary>The job and all rows of its query.</summary>
+    /// <param name="data">The folder of the data files; null for that of the job file.</param>
+    public static DealtPatients Open(string jobFile, string? data, params (string Key, string Value)[] settings)
+    {
+        var overrides = settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value));
+        var options = new SimulationOptions(jobFile, data, null, [.. overrides], Fresh: false);
+        var opened = SimulatedJob.Open(options, isStatistics: true, CancellationToken.None);
+        return new DealtPatients(opened.Plan, opened.Cohort.Table);
+    }
+
+    /// <param name="hospitalOf">The hospital of a row, from 0.</param>
+    public Task<JobResult> RunAsync(Func<int, int> hospitalOf) => RunAsync(hospitalOf, AnalysisCatalog.Create(job));
+
+    /// <summary>Runs only the count and the checks of the columns. Their findings are in <see cref="Findings"/>.
+    /// </summary>
+    public Task CheckAsync(Func<int, int> hospitalOf) =>
+        RunAsync(hospitalOf, new FirstSums(AnalysisCatalog.Create(job), 3));
+
+    private async Task<JobResult> RunAsync(Func<int, int> hospitalOf, IAnalysis analysis)
+    {
+        Findings.Clear();
+        var hospitals = Enumerable.Range(0, table.Rows).GroupBy(hospitalOf).OrderBy(rows => rows.Key)
+            .Select(rows => Open(rows.Key, [.. rows]));
+        return (await DirectFederation.RunAsync(job, analysis, [.. hospitals])).Result;
+    }
+
+    private JobPatients Open(int hospital, int[] rows)
+    {
+        var all = new Records(table, rows, [.. Enumerable.Range(0, rows.Length)]);
+        var selected = RowFilter.Parse(job).Apply(all);
+        var none = new Records(table, [], []);
+        return new JobPatients(selected, none, new TabularTrainer(selected, none))
+        {
+            Excluded = all.Count - selected.Count,
+            OnFinding = finding => Findings.Add((hospital, finding)),
+        };
+    }
+
+    private sealed class FirstSums(IAnalysis analysis, int sums) : IAnalysis
+    {
+        public Disclosure Limits => analysis.Limits;
+
+        public Step? NextStep(State state) => state.Sums < sums ? analysis.NextStep(state) : null;
+
+        public State Fold(State state, OpenSum sum) => analysis.Fold(state, sum);
+
+        public JobResult Finish(State state, JobResult result) => result;
+    }
+}
