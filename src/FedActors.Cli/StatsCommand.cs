@@ -100,7 +100,6 @@ internal static class StatsCommand
         console.WriteLine($"{patients.Count} patients{records}{hospitals}");
         if (statistics.Patients < 0)
             console.WriteLine("These are too few to describe. Check which patients the job leaves out.");
-        Lines(patients.LeftOut("patients"));
         var groups = statistics.Groups;
         var table = new Table().Border(TableBorder.Simple).AddColumns("", "All");
         foreach (var group in groups)
@@ -136,7 +135,7 @@ internal static class StatsCommand
         if (statistics.Survival is { } curve)
             console.WriteLine($"Survival: {string.Join(", ", patients.SurvivalTimes.Select(time =>
                 $"{ResultText.Percent(curve.ShareAt(time.At))} after {time.Text}"))} (times as in '{curve.Time}').");
-        Lines(patients.HiddenSurvival, statistics.Columns.IsEmpty ? "" : patients.SeveralRecords, patients.Noise);
+        Lines(patients.Noise);
         if (!statistics.Columns.IsEmpty)
             Lines("Quartiles and survival come from counts in narrow ranges. The report says how exact they are.",
                 $"A dash hides a number that tells of fewer than {patients.Minimum} patients.");

@@ -11,7 +11,7 @@ public sealed record WordCount(string Word, long Patients, ImmutableArray<long> 
 /// <summary>A column of all hospitals together.</summary>
 /// <param name="Known">Patients with a value.</param>
 /// <param name="Missing">Patients without a value in any of their records.</param>
-/// <param name="Mean">Over records. NaN for words.</param>
+/// <param name="Mean">Each patient counts once, with the mean of the records. NaN for words.</param>
 /// <param name="Deviation">The standard deviation of a sample, with n - 1 as in journals. NaN for words.</param>
 /// <param name="Quantiles">The 5th, 25th, 50th, 75th and 95th percentile; empty for words, and for numbers that are all
 /// 0 or 1.</param>
@@ -28,17 +28,12 @@ public sealed record ColumnDescription(
     /// <summary>Patients with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
     public ImmutableArray<long> KnownByTarget { get; init; } = [];
 
-    /// <summary>For numbers over records: the <see cref="CrossTableLine.Effective">effective number</see> of patients
-    /// in each of <see cref="PatientStatistics.Groups"/>, and then in all. Else empty.</summary>
-    [JsonIgnore]
-    public ImmutableArray<double> Effective { get; init; } = [];
-
     /// <summary>For numbers of which most lie close together: the patients with other values. Else 0. Mean and
     /// deviation tell the values of these patients.</summary>
     [JsonIgnore]
     public long Unusual { get; init; }
 
-    // Quantiles come from the counts of records. All counts and shares come from the counts of patients.
+    // Quantiles come from the histograms. All counts and shares come from the cross-table.
     internal static ColumnDescription Of(
         Axis axis, ColumnSummary summary, ImmutableArray<long> records, ImmutableArray<long>[] recordsByTarget,
         CrossTableLine all, CrossTableLine[] byTarget)
@@ -62,7 +57,6 @@ public sealed record ColumnDescription(
                 Deviation = summary.Deviation * Correction(summary.Known),
                 Quantiles = Histogram.QuantilesOf(axis, records),
                 Unusual = UnusualOf(axis, summary, records[..^1], all),
-                Effective = [.. byTarget.Append(all).Select(line => line.Effective)],
                 MediansByTarget = [.. recordsByTarget.Select(counts => Histogram.Quantile(axis, counts, .5))],
             };
         var share = all.Values[1] / Math.Max(1.0, all.Known);
@@ -78,7 +72,7 @@ public sealed record ColumnDescription(
         static double Correction(long count) => Math.Sqrt(count / Math.Max(1.0, count - 1));
     }
 
-    // One patient can have many unusual records. So if patients have several records, the cross-table counts the
+    // One patient can be unusual in several groups. So if patients have several records, the cross-table counts the
     // patients below and above the usual values.
     private static long UnusualOf(Axis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
     {

@@ -46,7 +46,8 @@ public static class CountingJob
                     IsSurvival = hasSeveralRecords,
                 }
                 : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
-        return new Questionnaire(questions.ToImmutable());
+        var numbers = described.Where(input => input.Kind != ColumnKind.Category && !summaries[input.Column].IsBinary);
+        return new Questionnaire(questions.ToImmutable()) { Averaged = [.. numbers.Select(input => input.Column)] };
     }
 
     private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>

@@ -8,14 +8,12 @@ namespace FedActors.Analyses.Describe;
 /// number.</param>
 /// <param name="Known">Patients with any value.</param>
 /// <param name="Patients">Patients with or without a value.</param>
-/// <param name="Effective">How many patients decide a mean over the records with a value. Near 1 if one patient has
-/// most records. Source: the effective sample size of Kish, Survey Sampling, 1965.</param>
-internal sealed record CrossTableLine(ImmutableArray<long> Values, long Known, long Patients, double Effective)
+internal sealed record CrossTableLine(ImmutableArray<long> Values, long Known, long Patients)
 {
     /// <summary>The line of patients who have one record each.</summary>
     /// <param name="records">The records in each group of an <see cref="Axis"/>.</param>
     public static CrossTableLine Of(ImmutableArray<long> records) =>
-        new(records[..^1], records[..^1].Sum(), records.Sum(), records[..^1].Sum());
+        new(records[..^1], records[..^1].Sum(), records.Sum());
 }
 
 /// <summary>
@@ -32,11 +30,7 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
     // The column's values, then the patients with any value, then all patients.
     private int Width => Column.Groups + 1;
 
-    // After the cells, each line has its records with a value, and the sum of the squares of each patient's records.
-    private int RecordsAt(int line) =>
-        checked(Lines * Width * Digits.OfCount + line * (Digits.OfCount + Digits.OfReal));
-
-    public override int Length => RecordsAt(Lines);
+    public override int Length => checked(Lines * Width * Digits.OfCount);
 
     internal override IEnumerable<string> Columns =>
         Target is null ? [Column.Input.Column] : [Target.Input.Column, Column.Input.Column];
@@ -46,7 +40,6 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
         var column = records.Table.Find(Column.Input.Column)!;
         var target = Target is null ? null : records.Table.Find(Target.Input.Column)!;
         var (counts, lastPatient) = (new long[Lines * Width], new int[Lines * Width]);
-        var (known, ofPatient, squares) = (new long[Lines], new long[Lines], new long[Lines]);
         Array.Fill(lastPatient, -1);
         for (var i = 0; i < records.Rows.Length; i++)
         {
@@ -57,11 +50,6 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
         }
         for (var cell = 0; cell < counts.Length; cell++)
             Digits.AddCount(into[(cell * Digits.OfCount)..], counts[cell]);
-        for (var line = 0; line < Lines; line++)
-        {
-            Digits.AddCount(into[RecordsAt(line)..], known[line]);
-            Digits.AddReal(into[(RecordsAt(line) + Digits.OfCount)..], squares[line]);
-        }
 
         void AddToLine(int line, int value, int patient)
         {
@@ -69,9 +57,6 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
             AddOnce(end - 1, patient);
             if (value == Column.Groups - 1)
                 return;
-            known[line]++;
-            ofPatient[line] = lastPatient[end - 2] == patient ? ofPatient[line] + 1 : 1;
-            squares[line] += 2 * ofPatient[line] - 1;                           // n * n = 1 + 3 + ... + (2n - 1)
             AddOnce(end - 2, patient);
             AddOnce(line * Width + value, patient);
         }
@@ -91,13 +76,6 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
         var counts = new long[Lines * Width];
         for (var cell = 0; cell < counts.Length; cell++)
             counts[cell] = Digits.Count(sums[(cell * Digits.OfCount)..]);
-        var lines = new CrossTableLine[Lines];
-        foreach (var (line, cells) in counts.Chunk(Width).Index())
-        {
-            double known = Digits.Count(sums[RecordsAt(line)..]);
-            var squares = Digits.Real(sums[(RecordsAt(line) + Digits.OfCount)..]);
-            lines[line] = new([.. cells[..^2]], cells[^2], cells[^1], known * known / Math.Max(1, squares));
-        }
-        return lines;
+        return [.. counts.Chunk(Width).Select(cells => new CrossTableLine([.. cells[..^2]], cells[^2], cells[^1]))];
     }
 }

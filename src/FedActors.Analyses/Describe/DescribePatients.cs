@@ -98,7 +98,9 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(job.MinimumCount))
             .OfType<Question>().ToList();
         var described = new PatientsQuestion(Preparation.Of(allowedIn(state).Model), AlsoTests: true);
-        return lines.Count == 0 ? null : new SumStep("quartiles", job, new Questionnaire([described, .. lines]));
+        var counts = (Questionnaire)PlanCounts(state).Question;
+        var quartiles = new Questionnaire([described, .. lines]) { Averaged = counts.Averaged };
+        return lines.Count == 0 ? null : new SumStep("quartiles", job, quartiles);
     }
 
     private List<RefinedColumn> ReadQuartiles(State state)

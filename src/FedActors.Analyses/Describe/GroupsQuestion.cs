@@ -59,6 +59,9 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
 
     internal override IEnumerable<string> Columns => Axes.Select(axis => axis.Input.Column);
 
+    internal override (InputPlan Input, Axis? By)? Subject =>
+        IsSurvival ? null : (Axes[^1].Input, Axes.Length > 1 ? Axes[0] : null);
+
     public override void Count(Records records, Span<double> into)
     {
         var (cellOf, counts) = (CellsOf(records.Table), new long[Cells]);

@@ -27,7 +27,7 @@ public sealed partial record PatientStatistics
 
         ColumnDescription Shown(ColumnDescription column)
         {
-            var isHidden = IsSmall(column.Known) || IsSmall(column.Effective.LastOrDefault())
+            var isHidden = IsSmall(column.Known)
                 || column.IsBinary && IsPartSmall(column.Mean * column.Known, column.Known);
             var groups = SmallOf(column.KnownByTarget, column.Known).Union(smallGroups).ToHashSet();
             if (column.IsBinary)
@@ -71,9 +71,7 @@ public sealed partial record PatientStatistics
                 Quantiles = [.. column.Quantiles.Select((quantile, k) =>
                     isHidden || k is 0 or 4 && minimum > 1 && column.Known < EnoughForTails ? double.NaN : quantile)],
                 MediansByTarget = [.. column.MediansByTarget.Select((median, g) =>
-                    isHidden || groups.Contains(g) || IsSmall(column.Effective.ElementAtOrDefault(g))
-                        ? double.NaN
-                        : median)],
+                    isHidden || groups.Contains(g) ? double.NaN : median)],
                 // The list has only words that occur, so it would reveal the values of a few patients.
                 Words = IsSmall(column.Known) ? [] : [.. column.Words.Select((word, place) => word with
                 {

@@ -1,8 +1,8 @@
 //  Statistics that describe the patients of all hospitals
 //      Two secure sums. The first gives means, deviations and the frequent words. The second counts records in groups
 //      that follow from the first: a histogram for each number, a count for each word, each also by the target, and the
-//      times of a survival curve. If patients have several records, the second sum also counts patients. Then only
-//      means, deviations and quantiles are over records.
+//      times of a survival curve. If patients have several records, the second sum also counts patients, and
+//      a patient's value of a number is the mean of the records.
 //  Error:    see Histogram.cs.
 //  Privacy:  docs/disclosure.md, rule 5. Counts below the job's minimum are not shown.
 

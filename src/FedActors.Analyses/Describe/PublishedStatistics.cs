@@ -42,7 +42,7 @@ public static class PublishedStatistics
                 result = result.Warn(FaultNumber.EntryTimesMissing, "The survival curve ignores the entry times in "
                     + $"'{start}'. If patients enter late, it is too high. A Cox regression uses the entry times.");
         }
-        return result;
+        return Caveats.AddTo(result, shown);
     }
 
     /// <summary>The statistics of a result. A hidden count is -1.</summary>

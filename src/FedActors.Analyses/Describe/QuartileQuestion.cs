@@ -7,6 +7,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Describe;
 
@@ -31,6 +32,8 @@ internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, do
     public override int Length => CountsAt + Column.Groups;
 
     internal override IEnumerable<string> Columns => [Column.Input.Column];
+
+    internal override (InputPlan Input, Axis? By)? Subject => (Column.Input, Target);
 
     /// <summary>An axis that divides the bins of the quartiles further.</summary>
     /// <param name="counts">The group's records in each bin of the axis, without the missing ones.</param>

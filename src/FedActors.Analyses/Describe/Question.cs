@@ -25,6 +25,9 @@ public abstract record Question
     /// <summary>The columns that a hospital's table needs.</summary>
     internal abstract IEnumerable<string> Columns { get; }
 
+    /// <summary>The column that the question describes, and what divides its records; null if there is none.</summary>
+    internal virtual (InputPlan Input, Axis? By)? Subject => null;
+
     /// <summary>Counts a hospital's patients.</summary>
     /// <param name="records">The patients that count.</param>
     /// <param name="into">Length <see cref="Length"/>, all zeros; overwritten.</param>
@@ -34,8 +37,10 @@ public abstract record Question
     /// <param name="records">The patients that train.</param>
     /// <param name="answers">As long as the plan says; overwritten.</param>
     /// <param name="tests">The patients that only test; null if there are none.</param>
+    /// <param name="averaged">Columns in which a patient counts once, with the mean of the records.</param>
     public static void Answer(
-        ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null)
+        ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null,
+        IReadOnlyCollection<string>? averaged = null)
     {
         var (asked, train) = (new List<(Question Question, Records Records)>(), records);
         foreach (var question in questions)
@@ -48,7 +53,7 @@ public abstract record Question
         var counts = asked.ConvertAll(one => new double[one.Question.Length]);
         // Some questions take much longer than others, so a thread takes only one at a time.
         Parallel.ForEach(Partitioner.Create(asked, EnumerablePartitionerOptions.NoBuffering), (one, _, k) =>
-            one.Question.Count(one.Records, counts[(int)k]));
+            one.Question.Count(one.Question.Weigh(one.Records, averaged ?? []), counts[(int)k]));
         var at = 0;
         foreach (var count in counts)
         {
@@ -56,6 +61,11 @@ public abstract record Question
             at += count.Length;
         }
     }
+
+    private Records Weigh(Records records, IReadOnlyCollection<string> averaged) =>
+        records.HasSeveralRows && Subject is var (input, by) && averaged.Contains(input.Column)
+            ? PatientMeans.Average(records, input, by)
+            : records;
 }
 
 /// <summary>
@@ -111,6 +121,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     public override int Length => WordsAt + Input.Values.Length * Digits.OfCount;
 
     internal override IEnumerable<string> Columns => [Input.Column];
+
+    internal override (InputPlan Input, Axis? By)? Subject => (Input, null);
 
     public override void Count(Records records, Span<double> into)
     {

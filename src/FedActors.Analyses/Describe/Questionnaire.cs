@@ -9,6 +9,9 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
 {
     public int Length { get; } = Questions.Sum(question => question.Length);
 
+    /// <summary>Columns in which a patient counts once, with the mean of the records.</summary>
+    public ImmutableArray<string> Averaged { get; init; } = [];
+
     public Readiness Check(JobPatients patients)
     {
         if (PreparedTable.Missing(Questions.SelectMany(one => one.Columns), patients.Train.Table) is { } fault)
@@ -18,7 +21,7 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
-        Question.Answer(Questions, patients.Train, answer.Span, patients.Test);
+        Question.Answer(Questions, patients.Train, answer.Span, patients.Test, Averaged);
         return ValueTask.CompletedTask;
     }
 

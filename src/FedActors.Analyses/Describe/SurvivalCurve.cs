@@ -62,6 +62,9 @@ public sealed record SurvivalCurve(
             var isMoment = g > 0 && axis.Edges[g] == Math.BitIncrement(axis.Edges[g - 1]);
             if ((isMoment || axis.Edges[g] == 0) && censored[g] + events[g] == 0)
                 continue;
+            // Nobody is observed until the end of this interval.
+            if (!isMoment && censored[g] + events[g] == atRisk && times.Count > 0)
+                break;
             risks.Add(atRisk);
             var observed = isMoment ? atRisk : atRisk - censored[g] / 2.0;
             share *= observed > 0 ? 1 - events[g] / observed : 1;

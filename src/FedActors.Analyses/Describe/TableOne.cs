@@ -66,6 +66,8 @@ internal sealed class TableOne(
         if (IsExact)
             result = result.Explain("Counts, means and standard deviations are exact. Shares are of the patients with "
                 + $"a value. {DescribeQuartiles()}");
+        if (IsExact && shown.Records != shown.Patients)
+            result = result.Explain("A patient with several records counts once, with the mean of each number.");
         if (shown.Groups.IsEmpty || !IsExact)
             return result;
         if (!HasTests)

@@ -36,7 +36,7 @@ internal sealed class CoxTests(FitMethod method, Fit fit, Design design, Estimat
             .Add(estimates.Test("Wald", _free))
             .Add(Significance.TestAllZero(
                 "score", Pick(atZero.Gradient, _free), (i, j) => atZero.ReadCurvature(_free[i], _free[j])));
-        if (ErrorsStep.ChooseErrors(method, fit) != StandardErrors.Model)
+        if (method.Errors != StandardErrors.Model)
             result = result.Explain("Only the Wald tests are robust. The others assume independent, unweighted rows.");
         if (!estimates.IsConverged)
             return result;

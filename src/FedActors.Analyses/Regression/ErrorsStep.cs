@@ -38,17 +38,9 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
 
     private int ExtrasAt => ProductsAt + (Errors == StandardErrors.Model ? 0 : Triangle);
 
-    private StandardErrors Errors => ChooseErrors(method, fit);
+    private StandardErrors Errors => method.Errors;
 
     private double[] Point => fit.Search!.Point;
-
-    /// <summary>The errors that a fit has. Never <see cref="StandardErrors.Usual"/>.</summary>
-    public static StandardErrors ChooseErrors(FitMethod method, Fit fit)
-    {
-        if (method.Errors != StandardErrors.Usual)
-            return method.Errors;
-        return method.IsCox && fit.Moments!.HasFractionalWeights ? StandardErrors.Hc0 : StandardErrors.Model;
-    }
 
     public double[] Sum(PatientTable rows)
     {
@@ -92,6 +84,10 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
         if (method.IsCox)
             return method.CoxModel.SumScoreProducts(Point, units);
         var scores = Glm.ListScores(method.FindFamily(fit, Point), Point[..method.Columns], units);
+        // A row that stands for w independent ones adds its product w times. Its weighted score would add it w² times.
+        if (method is { Weights: WeightKind.Frequency, Errors: StandardErrors.Hc0 })
+            scores = scores.Select((score, row) =>
+                Array.ConvertAll(score, part => part == 0 ? 0 : part / Math.Sqrt(units.GetWeight(row))));
         return OuterProducts.Sum(scores, method.Columns);
     }
 

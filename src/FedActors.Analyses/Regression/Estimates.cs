@@ -36,7 +36,12 @@ internal sealed class Estimates
     public double Rank =>
         _method.Columns - Search.Aliased.Length + (_method.HasOwnIntercepts ? _fit.Final!.Glm!.Hospitals : 0);
 
-    public double ResidualDf => _fit.Final!.Sums.Derivatives.Rows - Rank;
+    /// <summary>The rows, or the sum of their frequencies.</summary>
+    public double Observations => _method.Weights == WeightKind.Frequency
+        ? Math.Round(_fit.Final!.Sums.Derivatives.Rows * _fit.Moments!.MeanWeight)
+        : _fit.Final!.Sums.Derivatives.Rows;
+
+    public double ResidualDf => Observations - Rank;
 
     public double Deviance => 2 * _fit.Final!.Sums.Derivatives.Loss;
 

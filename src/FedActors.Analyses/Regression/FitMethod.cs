@@ -8,8 +8,6 @@ namespace FedActors.Analyses.Regression;
 /// <summary>How the covariance of the coefficients is estimated.</summary>
 internal enum StandardErrors
 {
-    /// <summary>As R chooses: from the model, but robust for a Cox model with weights that are not whole.</summary>
-    Usual,
     Model,
 
     /// <summary>Robust, with each row as an independent unit.</summary>
@@ -17,6 +15,21 @@ internal enum StandardErrors
 
     /// <summary>Robust, with each patient as an independent unit.</summary>
     Cluster,
+}
+
+/// <summary>What the weights of a job mean. The estimates are the same, but their errors are not.</summary>
+internal enum WeightKind
+{
+    None,
+
+    /// <summary>A row stands for this many equal observations.</summary>
+    Frequency,
+
+    /// <summary>A row was drawn with the inverse of this probability.</summary>
+    Sampling,
+
+    /// <summary>The variance of a row's outcome is inversely proportional to it.</summary>
+    Precision,
 }
 
 /// <summary>What is fitted, and how. A fit is a short series of <see cref="IFitStep"/>s. See Regression.md.</summary>
@@ -40,6 +53,8 @@ internal sealed record FitMethod(Family? Family, int Columns)
     public bool IsBreslow { get; init; }
 
     public StandardErrors Errors { get; init; }
+
+    public WeightKind Weights { get; init; }
 
     public bool IsCox => Family is null;
 

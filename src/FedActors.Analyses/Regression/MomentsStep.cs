@@ -10,8 +10,6 @@ namespace FedActors.Analyses.Regression;
 /// ignores the offsets here.</param>
 internal sealed record ColumnMoments(double[] Centres, double[] Scales, double MeanWeight, double NullMean)
 {
-    public bool HasFractionalWeights { get; init; }
-
     public bool HasOffsets { get; init; }
 
     public double OutcomeMean { get; init; }
@@ -23,10 +21,10 @@ internal sealed record ColumnMoments(double[] Centres, double[] Scales, double M
 /// </summary>
 internal sealed class MomentsStep(FitMethod method) : IFitStep
 {
-    private const int RowsAt = 0, WeightAt = 1, FractionsAt = 2, OffsetsAt = 3, ObservedAt = 4, ExposureAt = 5;
+    private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4;
 
     // Each column, and then the outcome, has a sum and a sum of squares.
-    private const int ColumnsAt = 6;
+    private const int ColumnsAt = 5;
 
     // A smaller share of the mean square is a rounding error.
     private const double LeastVariance = 1e-15;
@@ -43,7 +41,6 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             var outcome = rows.Labels[row];
             sums[RowsAt]++;
             sums[WeightAt] += weight;
-            sums[FractionsAt] += double.IsInteger(weight) ? 0 : 1;
             sums[OffsetsAt] += offset == 0 ? 0 : 1;
             sums[ObservedAt] += weight * (method.IsGaussian ? outcome - offset : outcome);
             sums[ExposureAt] += weight * (method.Family is Family.Poisson ? Math.Exp(offset) : 1);
@@ -79,7 +76,6 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
         var moments = new ColumnMoments(
             centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
         {
-            HasFractionalWeights = totals[FractionsAt] > 0,
             HasOffsets = totals[OffsetsAt] > 0,
             OutcomeMean = means[^1],
             OutcomeDeviation = ChooseScale(means[^1], squares[^1]),

@@ -31,7 +31,7 @@ internal sealed class RegressionReport
 
     private FormulaModel Model => _job.Settings.Model;
 
-    private StandardErrors Errors => ErrorsStep.ChooseErrors(_method, _fit);
+    private StandardErrors Errors => _method.Errors;
 
     private bool HasWeights => _job.Settings.Weights is not null || _job.Settings.Propensity is not null;
 
@@ -135,7 +135,7 @@ internal sealed class RegressionReport
         if (Model.Formula.Variables.Any(variable => variable.Spline is not null))
             yield return "ns() is a natural cubic spline with the given knots.";
         if (_job.Settings.Weights is { } weights)
-            yield return $"Rows were weighted by '{weights.Name}'.";
+            yield return $"Rows had the {_job.Settings.WeightsAre} weights '{weights.Name}'.";
     }
 
     private IEnumerable<string> DescribeErrors()
@@ -178,6 +178,9 @@ internal sealed class RegressionReport
         if (final.Sums.Counts.IsClustered && Errors != StandardErrors.Cluster)
             yield return (FaultNumber.AssumptionDoubtful, "Some patients have several rows, but the standard errors "
                 + "treat all rows as independent. They are probably too small. Set errors = cluster.");
+        if (_method is { Weights: WeightKind.Precision, IsGaussian: false, Errors: StandardErrors.Model })
+            yield return (FaultNumber.AssumptionDoubtful, "The standard errors take each weight for a number of "
+                + "patients, so they depend on the unit of the weights. Set errors = hc0.");
         if (final.Sums.Counts.Overlapping > 0 && Model.Survival is { Start: null })
             yield return (FaultNumber.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
@@ -190,7 +193,8 @@ internal sealed class RegressionReport
                 + "infinite. The result is that of a Poisson regression.");
         if (!_method.IsNegativeBinomial && _method.Family is Family.Poisson && Errors == StandardErrors.Model)
         {
-            var dispersion = final.Glm!.Pearson / _fit.Moments!.MeanWeight / _estimates.ResidualDf;
+            var unit = _method.Weights == WeightKind.Frequency ? 1 : _fit.Moments!.MeanWeight;
+            var dispersion = final.Glm!.Pearson / unit / _estimates.ResidualDf;
             if (dispersion > MostDispersion)
                 yield return (FaultNumber.AssumptionDoubtful, $"The counts vary {NumberText.Of(dispersion, 3)} times "
                     + "as much as Poisson's, so the errors are too small. Set errors = hc0, "

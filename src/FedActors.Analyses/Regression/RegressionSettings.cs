@@ -10,6 +10,9 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
 {
     public Expression? Weights { get; private init; }
 
+    /// <summary>frequency, sampling or precision; empty without <see cref="Weights"/>.</summary>
+    public string WeightsAre { get; private init; } = "";
+
     /// <summary>The model of the treatment; null without propensity weights.</summary>
     public FormulaModel? Propensity { get; private init; }
 
@@ -23,14 +26,15 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
     /// <exception cref="FaultException">A key is unknown or wrong, or does not fit another.</exception>
     public static RegressionSettings Read(JobPlan job)
     {
-        var keys = new AnalysisSettings(job, "family", "formula", "weights", "errors", "ties", "firth", "propensity",
-            "by-hospital", "leave-one-hospital-out");
+        var keys = new AnalysisSettings(job, "family", "formula", "weights", "weights-are", "errors", "ties", "firth",
+            "propensity", "by-hospital", "leave-one-hospital-out");
         var family = keys.ReadChoice("family", null, "gaussian", "binomial", "poisson", "negative-binomial", "cox");
         var propensity = keys.ReadSection("propensity", "formula", "estimand");
         var method = ReadMethod(keys, family);
         var settings = new RegressionSettings(family, new FormulaModel(keys.ReadFormula("formula"), method))
         {
             Weights = keys.Has("weights") ? keys.ReadExpression("weights") : null,
+            WeightsAre = keys.Has("weights") ? $"{method.Weights}".ToLowerInvariant() : "",
             Propensity = propensity is null ? null : ReadPropensity(propensity.ReadFormula("formula")),
             Estimand = propensity?.ReadChoice("estimand", "ate", "ate", "att", "overlap") ?? "",
             IsByHospital = keys.ReadSwitch("by-hospital"),
@@ -49,15 +53,35 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
             "cox" => null,
             _ => new Family.Poisson(),
         };
-        // The errors of the model would treat propensity weights as numbers of patients.
-        var errors = keys.ReadChoice("errors", keys.Has("propensity") ? "hc0" : "usual", "model", "hc0", "cluster");
+        var weights = ReadWeightKind(keys);
+        // The errors of the model take weights for numbers of patients. Only a linear model is free of their unit.
+        var isRobust = keys.Has("propensity") || weights == WeightKind.Sampling
+            || (weights == WeightKind.Precision && family is not Family.Gaussian);
+        var errors = keys.ReadChoice("errors", isRobust ? "hc0" : "model", "model", "hc0", "cluster");
         return new FitMethod(family, Columns: 0)
         {
             IsNegativeBinomial = name == "negative-binomial",
             IsFirth = keys.ReadSwitch("firth"),
             IsBreslow = keys.ReadChoice("ties", "efron", "efron", "breslow") == "breslow",
             Errors = Enum.Parse<StandardErrors>(errors, ignoreCase: true),
+            Weights = weights,
         };
+    }
+
+    private static WeightKind ReadWeightKind(AnalysisSettings keys)
+    {
+        if (!keys.Has("weights"))
+        {
+            keys.Forbid("weights-are", "the job has no weights");
+            return WeightKind.None;
+        }
+        if (!keys.Has("weights-are"))
+            throw keys.Refuse(FaultNumber.MissingKey, "weights-are",
+                "The job does not say what its weights mean, and the standard errors depend on that.",
+                "Write weights-are = frequency if a row stands for several equal observations, sampling if it was "
+                + "drawn with a known probability, or precision if its outcome is measured more or less exactly.");
+        var kind = keys.ReadChoice("weights-are", null, "frequency", "sampling", "precision");
+        return Enum.Parse<WeightKind>(kind, ignoreCase: true);
     }
 
     private static FormulaModel ReadPropensity(Formula formula) =>
@@ -73,11 +97,15 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
         if (method.IsFirth && (FamilyName != "binomial" || hasStrata))
             keys.Forbid("firth", "it needs family = binomial, and no strata(hospital)");
         if (method is { IsFirth: true, Errors: StandardErrors.Hc0 or StandardErrors.Cluster })
-            keys.Forbid("firth", "it has no robust errors, and propensity weights need those");
+            keys.Forbid("firth", "it has no robust errors, and all weights but frequencies need those");
         if (Propensity is not null)
             keys.Forbid("weights", "the propensity model gives the weights");
         if (Propensity is not null && method.Errors == StandardErrors.Model)
             keys.Forbid("errors", "propensity weights need robust errors, so write hc0 or cluster");
+        if (method is { Weights: WeightKind.Sampling, Errors: StandardErrors.Model })
+            keys.Forbid("errors", "sampling weights need robust errors, so write hc0 or cluster");
+        if (method is { IsCox: true, Weights: WeightKind.Frequency, Errors: StandardErrors.Hc0 })
+            keys.Forbid("errors", "a Cox model would take each row for one patient, whatever its frequency");
         var predictsElsewhere = FamilyName is "binomial" or "gaussian" && !hasStrata && !method.IsFirth;
         if (LeavesOneHospitalOut && (!predictsElsewhere || Propensity is not null))
             keys.Forbid("leave-one-hospital-out",

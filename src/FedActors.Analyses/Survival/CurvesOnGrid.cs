@@ -46,6 +46,8 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
                     : result.Add(Trace(table, cause) with { Group = name });
             }
         }
+        foreach (var (group, table) in tables.Index().Where(one => one.Item.AtRisk[0] > 0))
+            result = WarnOfEarlyEnd(survival.NameGroup(group), table, result);
         var bias = tables.Max(table => table.BoundRounding(Small.Minimum));
         if (bias > VisibleBias)
             result = result.Warn(FaultNumber.AssumptionDoubtful, "Many patients are censored between two times of the "
@@ -57,7 +59,14 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
                 + "with delta-method standard errors";
         return result.Explain($"{estimator} and pointwise 95 % intervals on the logarithmic scale. Each time was "
             + $"rounded up to a grid of {survival.Times.Length} times. The curves pool the patients of all hospitals, "
-            + $"and end where fewer than {Small.Minimum} are at risk.");
+            + $"and have a point only where at least {Small.Minimum} are still observed.");
+    }
+
+    private JobResult WarnOfEarlyEnd(string group, LifeTable table, JobResult result)
+    {
+        var beyond = survival.Times.Where((_, k) => table.CountObserved(k) < Small.Minimum).ToList();
+        return beyond.Count == 0 ? result : result.Warn(FaultNumber.EstimateMissing, $"The curve of {group} has no "
+            + $"point from time {NumberText.Of(beyond[0])} on. Too few of its patients were observed for so long.");
     }
 
     // With the other curves, the total of the events would reveal those of the hidden curve.
@@ -72,7 +81,8 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         var times = survival.Outcome.Time.Evaluate(records);
         var causes = survival.Outcome.Event.Evaluate(records);
         foreach (var (i, group) in survival.FindGroups(records).Index())
-            counts[group * GroupLength + LifeTable.Locate(survival.Times, survival.Causes, times[i], (int)causes[i])]++;
+            LifeTable.Add(
+                counts.AsSpan(group * GroupLength), survival.Times, survival.Causes, times[i], (int)causes[i]);
         return counts;
     }
 
@@ -83,7 +93,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         var points = new List<double[]>();
         foreach (var (k, (incidence, error)) in table.ListIncidences(cause).Index())
         {
-            if (table.AtRisk[k] < Small.Minimum)
+            if (table.CountObserved(k) < Small.Minimum)
                 break;
             var share = isSurvival ? table.GetSurvival(k) : incidence;
             var (low, high) = LifeTable.Bound(share, error);

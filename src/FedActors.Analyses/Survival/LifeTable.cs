@@ -14,13 +14,17 @@ internal sealed class LifeTable
     // The counts of an interval: censored at its end, one for each cause, censored before its end.
     private readonly double[][] _intervals;
 
+    // The patients of each interval whose time is exactly its end.
+    private readonly double[] _atEnd;
+
     // At the start of each interval: the share without any event.
     private readonly double[] _survival;
 
     /// <param name="counts">Interval after interval. The last interval has no end.</param>
     public LifeTable(double[] counts, int causes)
     {
-        _intervals = [.. counts.Chunk(MeasureInterval(causes))];
+        _intervals = [.. counts.Chunk(MeasureInterval(causes)).Select(interval => interval[..^1])];
+        _atEnd = [.. counts.Chunk(MeasureInterval(causes)).Select(interval => interval[^1])];
         AtRisk = new double[_intervals.Length];
         for (var k = _intervals.Length - 1; k >= 0; k--)
             AtRisk[k] = _intervals[k].Sum() + AtRisk.ElementAtOrDefault(k + 1);
@@ -33,16 +37,21 @@ internal sealed class LifeTable
     /// <summary>The patients at the start of each interval.</summary>
     public double[] AtRisk { get; }
 
-    public static int MeasureInterval(int causes) => causes + 2;
+    public static int MeasureInterval(int causes) => causes + 3;
 
-    /// <summary>The place of a patient in the counts.</summary>
+    /// <summary>Adds a patient to the counts of a group.</summary>
     /// <param name="cause">0 for censored.</param>
-    public static int Locate(IReadOnlyList<double> grid, int causes, double time, int cause)
+    public static void Add(Span<double> counts, IReadOnlyList<double> grid, int causes, double time, int cause)
     {
         var interval = grid.Count(end => end < time);
-        var isEarly = cause == 0 && interval < grid.Count && time < grid[interval];
-        return interval * MeasureInterval(causes) + (isEarly ? causes + 1 : cause);
+        var own = counts.Slice(interval * MeasureInterval(causes), MeasureInterval(causes));
+        var isEarly = interval < grid.Count && time < grid[interval];
+        own[cause == 0 && isEarly ? causes + 1 : cause]++;
+        own[^1] += isEarly ? 0 : 1;
     }
+
+    /// <summary>The patients who are observed until the end of an interval.</summary>
+    public double CountObserved(int interval) => AtRisk[interval + 1] + _atEnd[interval];
 
     /// <summary>The share without any event at the end of an interval.</summary>
     public double GetSurvival(int interval) => _survival[interval + 1];
@@ -67,7 +76,7 @@ internal sealed class LifeTable
     public double BoundRounding(int minimum)
     {
         double lowest = 1, gap = 0;
-        for (var k = 0; k < _intervals.Length - 1 && AtRisk[k] >= minimum; k++)
+        for (var k = 0; k < _intervals.Length - 1 && CountObserved(k) >= minimum; k++)
         {
             var events = FindHazard(k) * AtRisk[k];
             lowest *= 1 - events / Math.Max(1, AtRisk[k] - _intervals[k][^1]);

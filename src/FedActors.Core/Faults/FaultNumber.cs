@@ -123,6 +123,7 @@ public enum FaultNumber
     OutcomeContradicts = 4112,
     HospitalWithoutPatients = 4116,
     HospitalConfounds = 4120,
+    DescriptionCaveat = 4124,
 
     // 5000 + the number of SecureAggregation.AbortCode.
     SecaggTooFew = 5001,

@@ -19,6 +19,7 @@ public static class RoundSummary
     /// <summary>Adds the hospitals of each step, the privacy, the training curve and their warnings.</summary>
     public static JobResult Complete(JobResult result, IReadOnlyList<RoundRecord> rounds)
     {
+        result = WarnOfReversedRanks(result);
         if (rounds.Count == 0)
             return result;
         var plan = result.Plan!;
@@ -48,6 +49,17 @@ public static class RoundSummary
         return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these hospitals: "
             + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
             + "not approved it.");
+    }
+
+    private static JobResult WarnOfReversedRanks(JobResult result)
+    {
+        var interval = result.Metrics?.AurocInterval ?? result.Metrics?.MacroAurocInterval;
+        var name = interval is null ? "C-index" : "AUROC";
+        if ((interval ?? result.Metrics?.CIndexInterval) is not { High: < 0.5 })
+            return result;
+        return result.Warn(FaultNumber.ModelDoubtful, $"The whole interval of the {name} lies below 0.5, so the "
+            + "predictions rank the patients worse than chance. Check which value of the outcome is the event, the "
+            + "sign of the prediction, and the coding of the inputs.");
     }
 
     private static string NameSome(HashSet<string> hospitals)

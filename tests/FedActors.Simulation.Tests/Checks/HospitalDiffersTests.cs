@@ -96,7 +96,7 @@ public sealed class HospitalDiffersTests
     }
 
     [TestCase("days", "analysis = survival, formula = \"Surv(days, died) ~ drug\"")]
-    [TestCase("weight", $"{Logistic}, formula = \"died ~ age\", weights = weight")]
+    [TestCase("weight", $"{Logistic}, formula = \"died ~ age\", weights = weight, weights-are = sampling")]
     [TestCase("weight", "analysis = regression, family = gaussian, formula = \"weight ~ drug + strata(hospital)\"")]
     public async Task Times_weights_and_outcomes_are_checked_too(string column, string job)
     {

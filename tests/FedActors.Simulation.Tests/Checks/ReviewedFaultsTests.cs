@@ -30,15 +30,62 @@ public sealed class ReviewedFaultsTests
     [Test]
     public async Task With_own_intercepts_the_propensity_weights_give_the_odds_ratio_of_R()
     {
-        var file = SharedFolder.Path("reviews/1.0/troubles/cases/propensity-ignores-hospital/job.conf");
-        var folder = Path.GetDirectoryName(file)!;
-        var text = File.ReadAllText(file).Replace("diabetes", "diabetes + strata(hospital)", StringComparison.Ordinal)
+        var result = await RunChangedAsync("propensity-ignores-hospital", "diabetes", "diabetes + strata(hospital)");
+
+        Assert.That(ReadOddsRatio(result, "drug"), Is.EqualTo([0.88, 0.74, 1.04]));
+    }
+
+    [Test]
+    public void A_job_must_say_what_its_weights_mean()
+    {
+        var refusal = Assert.ThrowsAsync<FaultException>(
+            () => RunAsync("troubles/cases/sampling-weights-shrink-errors/job.conf"))!;
+
+        Assert.That(refusal.Message, Does.Contain("weights-are = frequency"));
+    }
+
+    [Test]
+    public async Task Sampling_weights_do_not_count_as_patients()
+    {
+        var result = await RunChangedAsync(
+            "sampling-weights-shrink-errors", "weights = weight", "weights = weight, weights-are = sampling");
+
+        Assert.That(ReadOddsRatio(result, "night"), Is.EqualTo([0.77, 0.57, 1.03]));
+    }
+
+    [Test]
+    public async Task A_curve_ends_with_the_follow_up_of_its_group()
+    {
+        var result = await RunAsync("troubles/cases/curve-beyond-follow-up/job.conf");
+
+        Assert.That(result.Curves.Select(curve => (curve.Group, curve.Points[^1][0])),
+            Is.EqualTo([("implant=old", 60.0), ("implant=new", 24.0)]));
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Contain("implant=new has no point from time 60"));
+    }
+
+    [Test]
+    public async Task Table_1_counts_patients_and_not_their_visits()
+    {
+        var result = await RunAsync("troubles/cases/table-1-counts-visits/job.conf");
+
+        var ages = result.FindTable("patients")!.Rows.Single(row => row.Labels is ["age", _, "mean"]).Values;
+        Assert.That(ages.Skip(1).Select(age => Math.Round(age, 1)), Is.EqualTo([59.6, 59.4]));
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.StartsWith("FA-4124: Some patients have several"));
+    }
+
+    private static IEnumerable<double> ReadOddsRatio(JobResult result, string name)
+    {
+        var term = result.Terms.Single(one => one.Name == name);
+        double?[] logOdds = [term.Estimate, term.Low, term.High];
+        return logOdds.Select(value => Math.Round(Math.Exp(value!.Value), 2));
+    }
+
+    private static Task<JobResult> RunChangedAsync(string trouble, string old, string changed)
+    {
+        var folder = SharedFolder.Path($"reviews/1.0/troubles/cases/{trouble}");
+        var text = File.ReadAllText(Path.Combine(folder, "job.conf")).Replace(old, changed, StringComparison.Ordinal)
             .Replace("dictionary.conf", $"\"{folder}/dictionary.conf\"", StringComparison.Ordinal);
-
-        var drug = (await Paper.RunTextAsync(text, folder)).Terms.Single(term => term.Name == "drug");
-
-        double?[] logOdds = [drug.Estimate, drug.Low, drug.High];
-        Assert.That(logOdds.Select(value => Math.Round(Math.Exp(value!.Value), 2)), Is.EqualTo([0.88, 0.74, 1.04]));
+        return Paper.RunTextAsync(text, folder);
     }
 
     private static async Task<JobResult> RunAsync(string job)

@@ -24,7 +24,8 @@ public sealed class PaperRulesTests
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ rare\"", "rare = 1")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", where = rare", "The filter selects")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", where = \"!rare\"", "The filter excludes")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare", "The job can use")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare, weights-are = frequency",
+        "The job can use")]
     [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "rare = 1")]
     [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age + strata(rare)\"", "rare = 1")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ uneven + sex\"", "uneven = 1 and sex = F")]
@@ -37,6 +38,15 @@ public sealed class PaperRulesTests
         Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain("fewer than 5"));
     }
 
+    [TestCase("age / 200", 0)]
+    [TestCase("1 - age / 200", 1)]
+    public async Task An_AUROC_below_chance_gets_a_warning(string prediction, int warnings)
+    {
+        var result = await Paper.RunAsync($"analysis = validate, target = sick, prediction = \"{prediction}\"");
+
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(warnings).Contain("AUROC lies below 0.5"));
+    }
+
     [TestCase(
         $"{Logistic}, formula = \"sick ~ age\", privacy {{ mode = patient-distributed, epsilon = 1 }}", "no proof")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy { mode = patient-local, "
@@ -45,7 +55,11 @@ public sealed class PaperRulesTests
         $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
     [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "not a count")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = \"age - 70\"", "below 0")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = \"age - 70\", weights-are = sampling", "below 0")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w", "what its weights mean")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights-are = sampling", "has no weights")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w, weights-are = frequency", "not a whole number")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w, weights-are = sampling, errors = model", "robust")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", ties = efron", "only a Cox model")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", frith = on", "Did you mean 'firth'?")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", inputs = [age]", "not a key of this analysis")]
@@ -226,8 +240,8 @@ public sealed class PaperRulesTests
     {
         const string Keys = $"{Logistic}, formula = \"sick ~ age\", errors = hc0";
 
-        var plain = await Paper.RunAsync($"{Keys}, weights = w");
-        var tiny = await Paper.RunAsync($"{Keys}, weights = \"w / 1e11\"");
+        var plain = await Paper.RunAsync($"{Keys}, weights = w, weights-are = precision");
+        var tiny = await Paper.RunAsync($"{Keys}, weights = \"w / 1e11\", weights-are = precision");
 
         Assert.That(tiny.Terms[1].Estimate, Is.EqualTo(plain.Terms[1].Estimate).Within(1e-9));
         Assert.That(tiny.Terms[1].StandardError, Is.EqualTo(plain.Terms[1].StandardError).Within(1e-9));

@@ -56,7 +56,7 @@ regression <- function(name, family, formula, keys = "", weights = NULL, errors 
   fit <- c(deviance = deviance(m), residualDf = m$df.residual, theta = m$theta, aic = if (is.null(weights)) AIC(m),
     nullDeviance = if (is.null(m$offset) || family %in% c("poisson", "gaussian")) m$null.deviance)
   add(name, sprintf('analysis = regression, family = %s, formula = "%s", errors = %s %s %s', family, formula, errors,
-      if (is.null(weights)) "" else paste(", weights =", weights), keys),
+      if (is.null(weights)) "" else paste0(", weights = ", weights, ", weights-are = precision"), keys),
     c(terms_of(b, v, df), joint(m, v, df), named(fit, "fit", names(fit), "value"), rows = nobs(m)), names(b),
     if (errors == "cluster") clustered else plain)
 }
@@ -98,9 +98,9 @@ cox <- function(name, formula, keys = "", query = plain, ...) {
 }
 cox("cox with further strata", "Surv(days, died) ~ arm * smokes + log(crp) + strata(sex, grade)")
 cox("cox with an offset and a spline", "Surv(days, cause == 1) ~ ns(age, knots = c(60, 75), Boundary.knots = c(45, 90)) + offset(smokes / 2)")
-cox("cox with weights", "Surv(entry, days, died) ~ arm + age", ", weights = w", weights = d$w)
-cox("cox, Breslow, clustered", "Surv(entry, days, died) ~ arm + age", ", ties = breslow, errors = cluster, weights = w", clustered,
-  ties = "breslow", weights = d$w, cluster = d$person)
+cox("cox with weights", "Surv(entry, days, died) ~ arm + age", ", weights = w, weights-are = precision", weights = d$w)
+cox("cox, Breslow, clustered", "Surv(entry, days, died) ~ arm + age", ", ties = breslow, errors = cluster, weights = w, weights-are = precision",
+  clustered, ties = "breslow", weights = d$w, cluster = d$person)
 
 e <- fitted(glm(treated ~ age + smokes, binomial, d, control = tight))
 m <- coxph(Surv(days, died) ~ treated + strata(hospital), d, weights = ifelse(treated == 1, 1 / e, 1 / (1 - e)), robust = TRUE)

@@ -71,6 +71,8 @@ public sealed class MethodCase(string name)
         yield return $"analysis = regression, family = {_case["family"] ?? "cox"}";
         foreach (var key in ((string[])["weights", "errors", "ties", "firth"]).Where(key => Options[key] is not null))
             yield return $"{key} = {Options[key]!.ToJsonString()}";
+        if (Options["weights"] is not null)
+            yield return "weights-are = precision";
         if (Kind == "propensity")
             yield return $"propensity {{ formula = \"{Options["propensity"]}\", estimand = {Options["estimand"]} }}";
         if (Kind is "heterogeneity" or "leave-one-out")

@@ -1,0 +1,41 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>What a reader of a description must know. Each caveat is a warning, so it travels with the result.
+/// </summary>
+internal static class Caveats
+{
+    /// <param name="shown">The statistics without their small counts.</param>
+    public static JobResult AddTo(JobResult result, PatientStatistics shown)
+    {
+        if (shown.Records != shown.Patients)
+            result = result.Warn(FaultNumber.DescriptionCaveat, DescribeRecords(shown));
+        if (shown.GroupsOverlap)
+            result = result.Warn(FaultNumber.DescriptionCaveat, $"'{shown.Target}' changes between the records of a "
+                + "patient, so a patient can be in several groups. A group with more records for each patient gets "
+                + "higher shares. To compare the groups, use one record of each patient.");
+        if (shown.LeftOut != 0)
+            result = result.Warn(FaultNumber.DescriptionCaveat,
+                $"{(shown.LeftOut < 0 ? "A few" : $"{shown.LeftOut:#,0}")} patients are not counted, because they "
+                + $"have no usable value in '{string.Join("' or '", shown.Needed)}'.");
+        if (shown.HidesSurvival)
+            result = result.Warn(FaultNumber.GroupHidden, "The survival curve is hidden, because it has fewer than "
+                + $"{result.MinimumCount:#,0} events or patients.");
+        if (shown.Survival is { LeftOut: > 0 and var leftOut })
+            result = result.Warn(FaultNumber.DescriptionCaveat, $"The survival curve leaves out about {leftOut:#,0} "
+                + "patients. Their time is missing, or their event is neither yes nor no.");
+        if (shown.Noise > 0)
+            result = result.Warn(FaultNumber.NoiseCaveat, $"One count is off by roughly {shown.Noise:#,0}, a total by "
+                + "more. With noise, a hospital counts only its training patients, about four of five. If a patient "
+                + "has several records, they share one count. A mean or a deviation that the noise makes unreliable "
+                + "is left out.");
+        return result;
+    }
+
+    private static string DescribeRecords(PatientStatistics shown) =>
+        "Some patients have several records. In a column of numbers, each patient counts once, with the mean of the "
+        + "records. In another column, a patient counts once for each value that the patient has, so shares can add up "
+        + $"to more than 100 %.{(shown.Survival is null ? "" : " Survival ends at a patient's first event.")}";
+}
