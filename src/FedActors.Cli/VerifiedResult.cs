@@ -98,8 +98,9 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         yield return $"Unchanged   {string.Join(", ", Files.Matching)}";
         if (!Files.Absent.IsEmpty)
             yield return $"Absent      {string.Join(", ", Files.Absent)}";
-        if (!Files.Others.IsEmpty)
-            yield return $"Not covered {string.Join(", ", Files.Others)}";
+        // One line for each file, so that no long name can push another out of sight.
+        foreach (var other in Files.Others)
+            yield return $"Not covered {other}";
         yield return "";
         foreach (var limit in ListLimits())
             yield return limit;

@@ -86,7 +86,7 @@ public sealed class DisclosureTests : IDisposable
 
     // The third audit's net-benefit. Hundreds of predictions differ, so neighbouring thresholds part single patients.
     [Test]
-    public async Task Two_shown_points_of_the_net_benefit_differ_by_no_patient_or_by_several()
+    public async Task Two_points_of_the_net_benefit_and_the_ROC_curve_differ_by_no_patient_or_by_several()
     {
         _hospitals.X = "(range + 0.5) / 600";
         _hospitals.DeclaredX = "type = number";
@@ -96,9 +96,13 @@ public sealed class DisclosureTests : IDisposable
             $"analysis = validate, target = died, prediction = x, thresholds = [{string.Join(", ", risks)}]");
 
         var shown = result.FindCurve("net-benefit")!.Points.Where(point => !double.IsNaN(point[1]));
-        var above = shown.Select(point => Enumerable.Range(0, 600).Count(k => (k + 0.5) / 600 >= point[0])).ToList();
-        Assert.That(above.Zip(above.Skip(1), (first, next) => first - next).ToList(),
-            Has.Count.GreaterThan(15).And.All.InRange(5, 6));
+        var benefits = shown.Select(point => Enumerable.Range(0, 600).Count(k => (k + 0.5) / 600 >= point[0])).ToList();
+        var cases = result.Patients!.Events!.Value;
+        var roc = result.FindCurve("roc")!.Points
+            .Select(point => (int)Math.Round(point[0] * (600 - cases) + point[1] * cases)).ToList();
+        var cuts = benefits.Union(roc).Order().ToList();
+        Assert.That((int[])[benefits.Count, roc.Count], Is.All.GreaterThan(15));
+        Assert.That(cuts.Zip(cuts.Skip(1), (first, next) => next - first), Is.All.AtLeast(5));
     }
 
     // The second half of model-leak, and one-patient: a job for the oldest patient alone.

@@ -107,7 +107,12 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     public static TrainedModel Read(string path)
     {
         var file = Directory.Exists(path) ? Path.Combine(path, "model.json") : path;
-        return Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
+        var model = Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
+        if ($"{ModelHash.Of(model.Model, model.Weights.As(model.Model.Layout).ParametersHash)}" == model.Sha256)
+            return model;
+        throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
+            "The model's inputs, target or weights have changed since its job ended: they do not have its modelSha256.",
+            file, "Export the job's result again."));
     }
 
     /// <summary>The model of a job's result.</summary>

@@ -123,9 +123,16 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
             return true;
         var records = selection.Apply(patients);
         var outcome = new Variable(regression.Settings.Model.Outcome);
-        var tables = selection.Groupings.Select(grouping => new Grouping("", [outcome, .. grouping.Variables]));
+        var tables = selection.Groupings.Select(grouping =>
+            new Grouping("", [.. grouping.Variables.Prepend(outcome).Select(one => ReadAsIndicator(one, records))]));
         return tables.SelectMany(table => table.Count(records)).Any(new SmallCounts(minimum).IsSmall);
     }
+
+    // A number with two values at this hospital tells two groups apart, whatever its codes are.
+    private static Variable ReadAsIndicator(Variable variable, Records records) =>
+        !variable.HasLevels && variable.Value.Evaluate(records).Distinct().Take(3).ToArray() is [var first, _]
+            ? new Variable(variable.Value.Test(value => value == first))
+            : variable;
 
     // A failure depends on the patients, so it must look like any other reason to withhold.
     private static Estimates? TryFit(FitMethod method, PatientTable rows)

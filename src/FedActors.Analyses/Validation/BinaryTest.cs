@@ -99,11 +99,13 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             result = result.Warn(FaultNumber.AssumptionDoubtful, "Many predictions are so close that they count as "
                 + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
         var fewestRows = result.MinimumCount * rows / accuracy.Patients;
+        // The first to ask gets its cuts. The ROC curve has the most, so it asks last.
+        var cuts = new RankCuts(rows, fewestRows);
+        var thresholds = TabulateThresholds(histogram, tally, cuts);
+        var calibration = NameCalibration(TraceCalibration(tally, rows, result.MinimumCount, cuts));
+        var benefit = TraceNetBenefit(tally, found.Denominator, rows, cuts, new SmallCounts(result.MinimumCount));
         return (result with { Metrics = metrics })
-            .Add(TabulateThresholds(histogram, tally, fewestRows))
-            .Add(NameRoc(TraceRoc(histogram, ranks, fewestRows)))
-            .Add(NameCalibration(ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundShare())))
-            .Add(TraceNetBenefit(tally, found.Denominator, rows, fewestRows, new SmallCounts(result.MinimumCount)))
+            .Add(thresholds).Add(NameRoc(TraceRoc(histogram, ranks, cuts))).Add(calibration).Add(benefit)
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
@@ -133,19 +135,14 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         return [cells[0].Count, cells[1].Count, .. cells.Select(patients => patients.Distinct().Count())];
     }
 
-    // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565. A point tells how many patients are above its risk.
-    // So each step between two shown points holds no row or several, as in the ROC curve.
-    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, double fewestRows, SmallCounts small)
+    // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
+    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, RankCuts cuts, SmallCounts small)
     {
         var points = new List<double[]>();
-        var lastShown = rows;
         foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(DecisionLength)))
         {
             var harm = risk / (1 - risk);
-            var step = lastShown - above[0] - above[1];
-            var isHidden = above[2..].Any(small.IsSmall) || step > 0 && step < fewestRows;
-            if (!isHidden)
-                lastShown -= step;
+            var isHidden = above[2..].Any(small.IsSmall) || !cuts.TryAdd(above[0] + above[1]);
             var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
             points.Add([risk, benefit, (cases - harm * (rows - cases)) / rows]);
         }
@@ -166,7 +163,7 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         return [threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
     }
 
-    private ResultTable TabulateThresholds(double[] histogram, Tally tally, double fewestRows)
+    private ResultTable TabulateThresholds(double[] histogram, Tally tally, RankCuts cuts)
     {
         string[] reasons =
             ["the choice of this report", "more likely than not", $"clears {100 * specificity:0.#} % of the others"];
@@ -176,10 +173,7 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             var cleared = RatioSums.Read(tally, Thresholds + 2 * k + 1);
             var right = found.Value * found.Denominator;
             var wrong = (1 - cleared.Value) * cleared.Denominator;
-            // Such a threshold would tell the outcomes of the few patients whom it sets apart.
-            var above = Math.Round(right + wrong);
-            var apart = Math.Min(above, found.Denominator + cleared.Denominator - above);
-            if (apart > 0 && apart < fewestRows)
+            if (!cuts.TryAdd(right + wrong))
                 return new ResultRow([reasons[k]], [limit, double.NaN, double.NaN, double.NaN]);
             return new ResultRow([reasons[k]], [limit, found.Value, cleared.Value, right / (right + wrong)]);
         });
@@ -188,11 +182,18 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             [.. rows.DistinctBy(row => row.Values[0])]);
     }
 
-    // Each step of the curve holds several rows, so that it does not show single patients.
-    private static IEnumerable<double[]> TraceRoc(double[] histogram, Ranks ranks, double fewestRows)
+    private static IEnumerable<double[]> TraceCalibration(Tally tally, double rows, int minimum, RankCuts cuts)
+    {
+        var sizes = Enumerable.Range(0, MostGroups)
+            .Select(group => RatioSums.Read(tally, Calibration + 2 * group + 1).Denominator).ToArray();
+        return ReadCalibration(tally, Calibration, minimum, one => one.BoundShare(),
+            group => cuts.TryAdd(rows - sizes[..group].Sum(), rows - sizes[..(group + 1)].Sum()));
+    }
+
+    private static IEnumerable<double[]> TraceRoc(double[] histogram, Ranks ranks, RankCuts cuts)
     {
         var all = ranks.Positives + ranks.Negatives;
-        var step = Math.Max(fewestRows, Math.Floor(all / MostPoints));
+        var step = Math.Max(1, Math.Floor(all / MostPoints));
         double found = 0, alarms = 0, drawn = 0;
         yield return [0, 0];
         for (var bin = Bins - 1; bin > 0; bin--)
@@ -200,7 +201,7 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             alarms += histogram[bin];
             found += histogram[Bins + bin];
             var passed = found + alarms;
-            if (passed - drawn < step || all - passed < step)
+            if (passed - drawn < step || all - passed < step || !cuts.TryAdd(passed))
                 continue;
             drawn = passed;
             yield return [alarms / ranks.Negatives, found / ranks.Positives];

@@ -92,15 +92,16 @@ public abstract class ModelTest
     }
 
     /// <summary>The points of the calibration curve, without groups of too few patients.</summary>
+    /// <param name="mayShow">Decides about each group that is large enough; null to show them all.</param>
     private protected static IEnumerable<double[]> ReadCalibration(
-        Tally tally, int first, int minimum, Func<RatioSums, Interval> bound)
+        Tally tally, int first, int minimum, Func<RatioSums, Interval> bound, Func<int, bool>? mayShow = null)
     {
         for (var group = 0; group < MostGroups; group++)
         {
             var predicted = RatioSums.Read(tally, first + 2 * group);
             var observed = RatioSums.Read(tally, first + 2 * group + 1);
             var (low, high) = bound(observed);
-            if (observed.Patients >= minimum)
+            if (observed.Patients >= minimum && mayShow?.Invoke(group) != false)
                 yield return [predicted.Value, observed.Value, low, high];
         }
     }

@@ -13,10 +13,13 @@ public static class PlanCheck
     // With a coarser scale, rounding would be visible in the result.
     private const int LeastScaleBits = 4;
 
+    private const int MostFaults = 5;
+
     /// <summary>As <see cref="Faults"/>, at a hub. It does not know how many patients each hospital has. A hospital
-    /// above the weight cap counts as the cap.</summary>
+    /// above the weight cap counts as the cap. Only the first few faults are found, because a hostile job has
+    /// thousands.</summary>
     public static IEnumerable<Fault> FindFaults(JobPlan plan, ImmutableArray<HospitalId> members, string file) =>
-        Faults(plan, members.ToDictionary(member => member, _ => 1), plan.UpdateLength, file);
+        Faults(plan, members.ToDictionary(member => member, _ => 1), plan.UpdateLength, file).Take(MostFaults);
 
     /// <summary>All faults of the plan with these hospitals; empty if they can carry it out.</summary>
     /// <param name="patients">Training patients of each hospital.</param>
@@ -95,13 +98,13 @@ public static class PlanCheck
     {
         var layers = plan.Model.Layout.Tensors.Select(view => view.Name).ToArray();
         var (local, where) = (plan.Training.LocalLayers, $"{file}: job.training.local-layers");
-        foreach (var name in local.Where(name => !layers.Contains(name)))
+        foreach (var name in local.Except(layers))
         {
             var nearest = NearestName.Of(name, layers);
             yield return new Fault(FaultNumber.UnknownName, $"The model has no layer '{name}'.", where,
                 (nearest is null ? "" : $"Did you mean '{nearest}'? ") + $"Its layers: {string.Join(", ", layers)}.");
         }
-        if (!local.IsEmpty && layers.All(layer => local.Contains(layer)))
+        if (!local.IsEmpty && !layers.Except(local).Any())
             yield return new Fault(FaultNumber.NotAllowedTogether,
                 "Every layer stays at the hospitals: nothing is left to train together.",
                 where, "Take at least one layer out of the list.");

@@ -5,6 +5,7 @@ using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
+using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Operations;
 
@@ -41,6 +42,25 @@ public sealed class OperatorHubTests : ActorTest
 
         Assert.That(failed.ExitCode, Is.EqualTo(ExitCode.Failed));
         Assert.That(failed.ToString(), Does.Contain("FA-4003").And.Contain("it cannot be trained"));
+    }
+
+    [Test]
+    public async Task A_flood_of_commands_is_refused_until_the_hour_ends()
+    {
+        var clock = new FakeTimeProvider();
+        var hub = new OperatorHub(ActorRefs.Nobody, () => [], clock) { Caller = new Caller("eve", Role.Researcher) };
+        var export = new HubAction("job export", "small", [Role.Researcher], IsJournaled: true);
+        for (var k = 0; k < 1000; k++)
+            await ExportAsync(hub);
+
+        var refused = Assert.ThrowsAsync<FaultException>(() => ExportAsync(hub))!;
+
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(await ExportAsync(hub with { Caller = new Caller("ada", Role.Researcher) }), Is.True);
+        clock.Advance(TimeSpan.FromHours(1));
+        Assert.That(await ExportAsync(hub), Is.True);
+
+        Task<bool> ExportAsync(OperatorHub by) => CommandGuard.RunAsync(by, export, () => Task.FromResult(true));
     }
 
     private (OperatorHub Hub, IActorRef Scheduler) Hub(JobStage stage, string reason)

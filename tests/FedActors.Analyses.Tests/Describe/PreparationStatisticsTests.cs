@@ -69,6 +69,283 @@ public class PreparationStatisticsTests
         Assert.That(Preparation.Of(PreparationStatistics.Complete(withNoise, sums).Model).Target.Share, Is.Null);
     }
 
+    [TestCase(1, false)]
+    [TestCase(88.4, true)]
+    public void A_patient_with_an_impossible_hazard_adds_nothing_to_the_baseline(double unit, bool isLeftOut)
+    {
+        using var files = new PatientFiles();
+        var table = files.Read(FormattableString.Invariant($"SELECT 1.2 * {unit} AS x, 5 AS days, true AS died"));
+        var model = new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = 1, Scale = 0.3 }],
+            new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
+        var question = new BaselineQuestion(model, [0.5]);
+        var sums = new double[question.Length];
+        question.Count(new Records(table, [0], [0]), sums);
+        Assert.That(sums.All(sum => sum == 0), Is.EqualTo(isLeftOut));
+    }
+
+    [Test]
+    public void Large_numbers_with_a_small_spread_are_an_input()
+    {
+        var hospital = RecordsOf([.. Enumerable.Range(0, 100).Select(k => 1e12 + k)]);
+        var preparation = Complete([new InputPlan("x")], hospital, hospital, hospital);
+        Assert.That(preparation.Inputs.Single().Scale, Is.EqualTo(28.87).Within(0.01));
+    }
+
+    [TestCase(2, 15, false)]
+    [TestCase(9, 3, false)]
+    [TestCase(10, 3, true)]
+    public void A_gap_in_several_records_of_a_patient_counts_once(int patients, int gapsOfEach, bool isMarked)
+    {
+        // All other patients have one record. The last patient with gaps is at a hospital of its own.
+        var repeated = (patients - 1) * gapsOfEach;
+        var first = RecordsOf([.. Enumerable.Repeat(double.NaN, repeated), 1, 2, 3, 4]);
+        first = first with
+        {
+            Patients = [.. first.Rows.Select(row => row < repeated ? row / gapsOfEach : row - repeated + patients - 1)],
+        };
+        Assert.That(Complete([new InputPlan("x")], first, RecordsOf(double.NaN, 5, 6)).Inputs.Single().MarksMissing,
+            Is.EqualTo(isMarked));
+    }
+
+    [Test]
+    public void Input_settings_in_the_job_override_the_statistics()
+    {
+        var wanted = new InputPlan("x") { Kind = ColumnKind.Number, Centre = 3, Transform = Transform.Log };
+        var input = Complete([wanted], RecordsOf(1, Math.E, Math.E * Math.E)).Inputs.Single();
+        Assert.That((input.Centre, input.Fill), Is.EqualTo((3, 1)));
+        Assert.That(input.Scale, Is.EqualTo(Math.Sqrt(2 / 3.0)).Within(1e-12), "of the logarithms");
+    }
+
+    // The squares of 7.3 are rounded, so a careless difference of sums is not 0.
+    [TestCase(7.3)]
+    [TestCase(1e9 + 0.1)]
+    [TestCase(1e-9)]
+    public void A_column_with_one_value_is_left_out_and_named(double value)
+    {
+        var notes = new List<string>();
+        var fault = Assert.Throws<FaultException>(() => Complete(
+            [new InputPlan("x") { IsOptional = true }], notes, RecordsOf([.. Enumerable.Repeat(value, 333)]),
+                RecordsOf([.. Enumerable.Repeat(value, 71)])))!;
+        Assert.That(fault.Faults.Single().Number, Is.EqualTo(FaultNumber.ConstantColumn));
+        Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
+    }
+
+    [Test]
+    public void Counts_of_groups_are_those_of_the_pooled_table() =>
+        Gen.Int[0, 9].Array[1, 30].Array[1, 5].Sample(hospitals =>
+        {
+            var number = new Axis(new InputPlan("x") { Kind = ColumnKind.Number }, [2, 5]);
+            var ill = new Axis(new InputPlan("ill") { Kind = ColumnKind.Number }, [1]);
+            var question = new GroupsQuestion([number, ill]);
+            var sums = SumOf(new Questionnaire([question]),
+                [.. hospitals.Select(values =>
+                    RecordsOf([.. values.Select(value => value == 9 ? double.NaN : value)]))]);
+            int[] all = [.. hospitals.SelectMany(values => values)];
+            var expected = new long[question.Read(sums).Length];
+            foreach (var own in hospitals)
+                for (var i = 0; i < own.Length; i++)
+                    expected[3 * (own[i] == 9 ? 3 : own[i] < 2 ? 0 : own[i] < 5 ? 1 : 2) + i % 2]++;
+            return question.Read(sums).SequenceEqual(expected) && all.Length == expected.Sum();
+        });
+
+    [TestCase("x", "true and false")]
+    [TestCase("same", "the same value for all patients")]
+    public void A_target_that_the_model_cannot_learn_is_refused(string column, string says)
+    {
+        var records = RecordsOf(1, 2, 3);
+        var table = records.Table with { Columns = records.Table.Columns.Add(new Column("same", [1, 1, 1])) };
+        Assert.That(() =>
+            Complete([new InputPlan("x")], Ill with { Column = column }, [], [records with { Table = table }]),
+            Throws.TypeOf<FaultException>().With.Message.Contain(says));
+    }
+
+    [Test]
+    public void The_targets_column_decides_what_a_perceptron_learns()
+    {
+        var records = MadeUpColumns.RecordsOf(40,
+            new Column("x", [.. Enumerable.Range(0, 40).Select(i => (double)i)]),
+            new Column("flag", [.. Enumerable.Range(0, 40).Select(i => i % 2.0)]));
+        TargetPlan Target(string column) =>
+            Complete([new InputPlan("x")], new TargetPlan { Column = column }, [], [records]).Target;
+        Assert.That(Target("flag").Kind, Is.EqualTo(OutcomeKind.Binary));
+        Assert.That((Target("x").Kind, Target("x").Centre), Is.EqualTo((OutcomeKind.Real, 19.5)));
+    }
+
+    // Nearly all values of a skewed column lie in one of many equal ranges.
+    [Test]
+    public void Quantiles_of_a_skewed_column_are_close_and_never_below_its_smallest_value()
+    {
+        double[] values = [.. Enumerable.Range(1, 4000).Select(i => Math.Exp(2 * Normal.InvCDF(0, 1, i / 4001.0)))];
+        var column = Describe(values).Columns.Single();
+        Assert.That(column.Quantiles.Zip((double[])[.05, .25, .5, .75, .95]), Has.All.Matches<(double Value, double Share)>(one =>
+            Math.Abs(Math.Log(one.Value) - 2 * Normal.InvCDF(0, 1, one.Share)) < 0.05));
+    }
+
+    [TestCase(10, 900)]
+    [TestCase(60, 2000)]
+    [TestCase(-3, -5000)]
+    public void Mean_and_deviation_are_hidden_if_they_tell_the_value_of_one_extreme_patient(double usual, double extreme)
+    {
+        var column = Describe([.. Enumerable.Range(0, 399).Select(i => usual + i % 3), extreme]).WithoutSmallCounts(10).Columns[0];
+        Assert.That((double[])[column.Mean, column.Deviation], Is.All.NaN);
+    }
+
+    [Test]
+    public void The_median_of_a_skewed_negative_column_is_close()
+    {
+        double[] values = [.. Enumerable.Range(1, 4000).Select(i => -Math.Exp(2 * Normal.InvCDF(0, 1, i / 4001.0)))];
+        Assert.That(Describe(values).Columns.Single().Quantiles[2], Is.EqualTo(-1).Within(0.05));
+    }
+
+    [Test]
+    public void Quantiles_of_a_score_from_0_to_100_are_exact_although_its_deviation_is_large()
+    {
+        double[] values = [.. Enumerable.Range(0, 1000).Select(i => i < 100 ? 5.0 : i < 400 ? 35 : 100)];
+        Assert.That(Describe(values).Columns.Single().Quantiles, Is.EqualTo(new double[] { 5, 35, 100, 100, 100 }));
+    }
+
+    [Test]
+    public void Patients_without_a_target_are_left_out_and_counted()
+    {
+        var described = Describe([.. Enumerable.Range(0, 90).Select(i => (double)i)], ill: i => i < 20 ? double.NaN : i % 2);
+        Assert.That((described.Patients, described.LeftOut, described.Needed.Single()), Is.EqualTo((70, 20, "ill")));
+    }
+
+    [Test]
+    public void A_target_with_several_words_gives_a_cross_table()
+    {
+        string[] arms = [.. Enumerable.Range(0, 92).Select(i => i >= 90 ? "other" : $"{"CAB"[i % 3]}")];
+        var described = Describe(new TargetPlan { Column = "arm", Classes = ["A", "B", "C", "other"] }, MadeUpColumns.RecordsOf(92,
+            MadeUpColumns.Words("x", arms.Select((arm, i) => arm == "A" || i % 2 == 0 ? "f" : "m")),
+            MadeUpColumns.Words("arm", arms)));
+        Assert.That(described.Groups, Is.EqualTo((TargetGroup[])[new("A", 30), new("B", 30), new("C", 30), new("other", 2)]));
+        Assert.That(described.Columns.Single().Words.Select(word => word.ByTarget),
+            Is.EqualTo((long[][])[[30, 15, 15, 1], [0, 15, 15, 1]]));
+    }
+
+    [Test]
+    public void Each_count_is_of_patients_also_if_they_have_several_records() =>
+        Gen.Select(Gen.Int[0, 60], Gen.Int[0, 2].Select(k => k == 0 ? null : $"word {k}"), Gen.Bool).Array[150, 300].Sample(visits =>
+        {
+            visits = [.. visits.OrderBy(visit => visit.Item1)];
+            var described = Describe(Ill, Visits([.. visits.Select(visit => visit.Item1)],
+                MadeUpColumns.Words("x", visits.Select(visit => visit.Item2)),
+                new Column("ill", [.. visits.Select(visit => visit.Item3 ? 1.0 : 0)])));
+            long Patients(Func<string?, bool, bool> fits) =>
+                visits.Where(visit => fits(visit.Item2, visit.Item3)).DistinctBy(visit => visit.Item1).Count();
+            var column = described.Columns.Single();
+            Assert.That(described.Positives, Is.EqualTo(Patients((_, isIll) => isIll)));
+            Assert.That(column.Missing, Is.EqualTo(Patients((_, _) => true) - Patients((x, _) => x is not null)));
+            Assert.That(column.KnownByTarget[0], Is.EqualTo(Patients((x, isIll) => x is not null && !isIll)));
+            Assert.That(column.Words, Has.Length.EqualTo(2));
+            foreach (var word in column.Words)
+                Assert.That((word.Patients, word.ByTarget[1]),
+                    Is.EqualTo((Patients((x, _) => x == word.Word), Patients((x, isIll) => x == word.Word && isIll))));
+        }, iter: 20);
+
+    [TestCase(1, TestName = "A yes in 30 records of one patient is hidden")]
+    [TestCase(77, TestName = "A number in 30 records of one patient is hidden")]
+    public void The_values_of_one_patient_with_many_records_are_hidden(double value)
+    {
+        int[] patients = [.. Enumerable.Range(0, 130).Select(i => Math.Max(0, i - 29))];
+        var others = value == 1 ? 0 : double.NaN;
+        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one == 0 ? value : others)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], Is.All.NaN);
+    }
+
+    [TestCase(1, false)]
+    [TestCase(10, true)]
+    public void A_mean_is_hidden_if_few_patients_have_another_value_even_in_many_records(int treated, bool isShown)
+    {
+        int[] patients = [.. Enumerable.Range(0, 12 * 200).Select(i => i / 12)];
+        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one < treated ? 737.0 : 0)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        Assert.That((double[])[column.Mean, column.Deviation], isShown ? Has.None.NaN : Is.All.NaN);
+    }
+
+    [TestCase(2)]
+    [TestCase(200)]
+    public void A_patient_with_most_of_the_records_counts_once(int records)
+    {
+        // The first patient is one of 30 who are not ill.
+        int[] patients = [.. Enumerable.Range(1 - records, records + 59).Select(i => Math.Max(0, i))];
+        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => 5.0 + one)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        Assert.That(column.Mean, Is.EqualTo(34.5).Within(1e-9));
+        Assert.That(column.MediansByTarget, Is.EqualTo([34.0, 35]).Within(1));
+    }
+
+    [TestCase(9, false)]
+    [TestCase(10, true)]
+    public void A_survival_curve_with_few_events_is_hidden(int events, bool isShown)
+    {
+        double[] days = [.. Enumerable.Range(1, 100).Select(day => (double)day)];
+        var described = Describe(new TargetPlan { Time = "day", Event = "died", Kind = OutcomeKind.Survival }, MadeUpColumns.RecordsOf(
+            100, new Column("x", days), new Column("day", days), new Column("died", [.. days.Select(day => day <= events ? 1.0 : 0)])));
+        Assert.That(described.WithoutSmallCounts(10).Survival is not null, Is.EqualTo(isShown));
+    }
+
+    [Test]
+    public void A_survival_curve_follows_each_patient_to_the_first_event_or_the_latest_visit()
+    {
+        // 100 patients come on days 10, 50 and 90. Every fourth has an event on day 50, and another one on day 90.
+        var visits = Enumerable.Range(0, 300).ToList();
+        var curve = Describe(new TargetPlan { Time = "day", Event = "fell", Kind = OutcomeKind.Survival }, Visits(
+            [.. visits.Select(i => i / 3)], new Column("x", [.. visits.Select(i => (double)i)]),
+            new Column("day", [.. visits.Select(i => 10.0 + 40 * (i % 3))]),
+            new Column("fell", [.. visits.Select(i => i / 3 % 4 == 0 && i % 3 > 0 ? 1.0 : 0)]))).Survival!;
+        Assert.That((curve.AtRiskAt(30), curve.AtRiskAt(70)), Is.EqualTo((100, 75)));
+        Assert.That((curve.ShareAt(30), curve.ShareAt(99)), Is.EqualTo((1, 0.75)));
+    }
+
+    // A hospital can restart with other patients between the two sums.
+    [Test]
+    public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
+    {
+        var (single, job) = (RecordsOf(1, 2, 3, 4), Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) });
+        var first = job with { Model = job.Model with { Kind = ModelKind.None } };
+        var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [single]));
+        Assert.That(() => PatientStatistics.Of(second.Questions, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
+            Throws.TypeOf<FaultException>().With.Message.Contain("count only records"));
+    }
+
+    [Test]
+    public void A_plan_tells_the_policy_how_many_patients_its_records_belong_to()
+    {
+        var job = Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) };
+        var plan = PreparationStatistics.Complete(
+            job, SumOf(PreparationStatistics.Before(job), [RecordsOf(1, 2, 3, 4) with { Patients = [0, 0, 1, 2] }]));
+        Assert.That((plan.Patients, plan.DistinctPatients), Is.EqualTo((4, 3)));
+    }
+
+    /// <param name="patients">The patient of each row, ascending.</param>
+    private static Records Visits(int[] patients, params Column[] columns)
+    {
+        var records = MadeUpColumns.RecordsOf(patients.Length, columns);
+        return Records.Of(records.Table, records.Rows, patients);
+    }
+
+    private static PatientStatistics Describe(double[] values, Func<int, double>? ill = null) =>
+        Describe(Ill, MadeUpColumns.RecordsOf(values.Length, new Column("x", values),
+            new Column("ill", [.. Enumerable.Range(0, values.Length).Select(ill ?? (i => i % 2))])));
+
+    private static PatientStatistics Describe(TargetPlan target, Records records)
+    {
+        var words = records.Table.Find("x")!.Words;
+        var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
+        var job = Plan with { Model = new Preparation([input], target).In(Plan.Model) };
+        var first = job with { Model = job.Model with { Kind = ModelKind.None } };
+        var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [records]));
+        return PatientStatistics.Of(second.Questions, SumOf(second, [records]));
+    }
+
+    private static Preparation Complete(InputPlan[] inputs, params Records[] hospitals) =>
+        Complete(inputs, [], hospitals);
+
+    private static Preparation Complete(InputPlan[] inputs, List<string> notes, params Records[] hospitals) =>
+        Complete(inputs, Ill, notes, hospitals);
+
     private static Preparation Complete(InputPlan[] inputs, TargetPlan target, List<string> notes, Records[] hospitals)
     {
         var job = Plan with { Model = new Preparation([.. inputs], target).In(Plan.Model) };
@@ -85,7 +362,7 @@ public class PreparationStatisticsTests
         foreach (var records in hospitals)
         {
             var own = new double[sums.Length];
-            Question.Answer(job.Questions, records, own);
+            Question.Answer(job.Questions, records, own, averaged: job.Averaged);
             Assert.That(own, Is.All.InRange(0, SumStep.LargestNumber));
             Assert.That(own, Is.All.Matches<double>(double.IsInteger));
             Add(own, sums);

@@ -52,8 +52,8 @@ internal static class MadeUpModel
             Hidden = kind == ModelKind.Mlp ? [5, 3] : [],
             Activation = name.Contains("relu") ? Activation.Relu : Activation.Tanh,
         });
-        return new TrainedModel(
-            "made-up", plan, GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length)), "sha")
+        var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
+        return new TrainedModel("made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
         {
             Baseline = name == "cox" ? new Baseline([10, 365, 700], [0.01, 0.2, 0.5], 400) : null,
             Threshold = outcome == OutcomeKind.Binary ? 0.35 : null,

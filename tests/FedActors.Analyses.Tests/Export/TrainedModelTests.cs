@@ -30,10 +30,21 @@ public class TrainedModelTests
     }
 
     [Test]
+    public void A_model_with_a_changed_scale_is_refused()
+    {
+        var json = JsonNode.Parse(MadeUpModel.Of(MadeUpModel.Names.First()).ToJson())!;
+        json["columns"]![0]!["scale"] = -1;
+        File.WriteAllText(Path.Combine(_folder, "model.json"), json.ToJsonString());
+
+        Assert.That(() => TrainedModel.Read(_folder), Throws.TypeOf<FaultException>().With.Message.Contain("changed"));
+    }
+
+    [Test]
     public void The_weights_of_a_large_perceptron_are_only_in_its_safetensors_file()
     {
         var plan = Logistic with { Kind = ModelKind.Mlp, Hidden = [400, 400] };
-        var model = new TrainedModel("wide", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
+        var weights = GlobalModel.Of(plan.Layout.Start(1).AsSpan());
+        var model = new TrainedModel("wide", plan, weights, $"{ModelHash.Of(plan, weights.ParametersHash)}");
         File.WriteAllBytes(Path.Combine(_folder, "model.json"), model.ToJson());
         using (var file = File.Create(Path.Combine(_folder, "model.safetensors")))
             model.WriteSafetensors(file);

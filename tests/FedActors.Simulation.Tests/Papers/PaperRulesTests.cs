@@ -203,6 +203,16 @@ public sealed class PaperRulesTests
     }
 
     [Test]
+    public async Task A_small_cell_is_found_whatever_the_codes_of_an_indicator_are()
+    {
+        var query = $"SELECT *, 2 - drug::INT AS code FROM ({GiveDrug(1, 6)})";
+
+        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ code\", by-hospital = on", query);
+
+        Assert.That(result.FindTable("by-hospital"), Is.Null);
+    }
+
+    [Test]
     public async Task Without_a_small_cell_each_hospital_publishes_three_significant_digits()
     {
         var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug\", by-hospital = on", GiveDrug(5, 5));

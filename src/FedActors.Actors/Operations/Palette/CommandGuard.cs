@@ -25,6 +25,7 @@ public sealed record HubAction(string Command, string Object, ImmutableArray<Rol
 public static class CommandGuard
 {
     private const int LongestValue = 200;
+    private const int MostEntriesInHour = 1000;
 
     /// <summary>Does one action for <see cref="OperatorHub.Caller"/>.</summary>
     /// <param name="describe">Returns what the result adds to the action's object.</param>
@@ -38,11 +39,11 @@ public static class CommandGuard
             PeerText.Safe(action.Object), "begun");
         if (FindRefusal(hub, action) is { } refusal)
         {
-            await WriteAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
+            await AddAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
             throw new FaultException(ExitCode.Refused, refusal);
         }
         if (action.IsJournaled)
-            await WriteAsync(hub, entry);
+            await AddAsync(hub, entry);
         T result;
         try
         {
@@ -50,7 +51,8 @@ public static class CommandGuard
         }
         catch (FaultException refused) when (IsOutcome(refused, action))
         {
-            await WriteAsync(hub, entry with { Outcome = $"refused {refused.Faults[0].Code}" });
+            var outcome = entry with { Outcome = $"refused {refused.Faults[0].Code}" };
+            await (action.IsJournaled ? WriteAsync(hub, outcome) : AddAsync(hub, outcome));
             throw;
         }
         if (action.IsJournaled)
@@ -127,6 +129,23 @@ public static class CommandGuard
         if (refused.Faults[0].Number == FaultNumber.NodeNotLeading)
             return action.IsJournaled;
         return refused.Faults[0].Number != FaultNumber.HubNotReady;
+    }
+
+    // A person who floods the trail gets one last entry, and then only refusals until the hour ends.
+    private static async Task AddAsync(OperatorHub hub, TrailEntry entry)
+    {
+        var count = hub.Caller == Caller.Machine ? 0 : hub.CountEntry(entry);
+        if (count <= MostEntriesInHour)
+        {
+            await WriteAsync(hub, entry);
+            return;
+        }
+        var fault = new Fault(FaultNumber.QuotaReached, $"The quota of {entry.Person} at the hub is used up. A person "
+            + $"can have {MostEntriesInHour:#,0} entries in the audit trail in one hour.", entry.Person,
+            "Wait for the next full hour. If you did not send these requests, ask the office to revoke your key.");
+        if (count == MostEntriesInHour + 1)
+            await WriteAsync(hub, entry with { Outcome = $"refused {fault.Code}" });
+        throw new FaultException(ExitCode.Refused, fault);
     }
 
     private static async Task WriteAsync(OperatorHub hub, TrailEntry entry)

@@ -32,6 +32,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // The copies for all callers share these objects.
     private readonly LastContact _last = new();
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = [];
+    private readonly ConcurrentDictionary<string, (long Hour, int Count)> _entries = [];
 
     /// <summary>The folder for uploads that are not checked yet.</summary>
     public string Folder { get; init; } = Path.GetTempPath();
@@ -53,6 +54,14 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
+
+    /// <summary>Counts a new entry of the trail. Returns its person's entries at this node in its hour.</summary>
+    internal int CountEntry(TrailEntry entry)
+    {
+        var hour = entry.At.UtcTicks / TimeSpan.TicksPerHour;
+        return _entries.AddOrUpdate(
+            entry.Person, (hour, 1), (_, last) => (hour, last.Hour == hour ? last.Count + 1 : 1)).Count;
+    }
 
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
     public async Task<Scheduling.View> ViewAsync(CancellationToken cancel)
