@@ -191,7 +191,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
         if (review.Study.Decisions is [.., StudyEvent.StudyApproved { UnplannedJobs: > 0 } before, _]
             && before.Snapshot != approval.Snapshot)
-            terminal.Notes(["The patients have changed, so the allowance of unplanned jobs has ended."]);
+            terminal.Notes(["The study has a new snapshot, so the allowance of unplanned jobs has ended."]);
         var text = review.Candidate is { } taken
             ? $"Study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. Its snapshot has {approval.Patients:#,0} "
                 + $"patients. Opted out: {taken.OptedOut:#,0}."

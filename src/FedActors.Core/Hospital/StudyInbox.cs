@@ -68,6 +68,9 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 
     private void TellOfficer(StudyBook book, Answer answer)
     {
+        if (answer.Verdict == Verdict.Pending && book.FindStudy(answer.Request) is { WasApproved: true } waiting
+            && IsNews(answer))
+            log(new Effect.Log(Severity.Warning, "Study {Study} waits: {Reason}", [waiting.Plan.Name, answer]));
         if (answer.Verdict != Verdict.Pending || book.FindJob(answer.Request) is not { } job || !IsNews(answer))
             return;
         var study = book.GetStudy(job).Plan.Name;

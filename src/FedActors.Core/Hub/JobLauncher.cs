@@ -124,7 +124,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else
             _blockedSince = null;
         if (Job.AwaitsWeights)
-            Wait("Its start weights have not arrived yet. If their upload has failed, submit the job again.");
+            Wait("Its start weights have not arrived yet. If no upload is running, submit the job again.");
         else if (Loader.HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
         else if (obstacle is not null)

@@ -156,7 +156,9 @@ public sealed record StudyReview(
             .Select(job => job.Plan.ShortName).Distinct().ToList();
         if (names.Count > 0)
             yield return $"{PolicyRules.RowsWarning} It is trained by gradient steps without noise, so its readers "
-                + $"may recover every row. This applies to job {string.Join(", job ", names)}.";
+                + $"may recover every row. This applies to job {string.Join(", job ", names)}. If you ever set "
+                + "training-without-noise = allow, each such job that you have approved can run without a further "
+                + "decision.";
     }
 
     /// <summary>Which members have a new key, and what an approval then means. Empty if no member has one.</summary>
@@ -168,7 +170,7 @@ public sealed record StudyReview(
         if (!NewKeys.IsEmpty)
             yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
                 + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "
-                + "the new key is theirs.";
+                + "the new key is theirs. 'fedactors members list' shows a person the same digits.";
     }
 
     private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)

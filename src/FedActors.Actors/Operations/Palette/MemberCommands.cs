@@ -26,15 +26,23 @@ internal static class MemberCommands
             Members = list.Members.Select(member => new { member.Name, member.Role, member.Until }),
             Revoked = list.Revoked.Select(revocation => new { revocation.Name, revocation.At }),
         };
-        var rows = list.Members.Select(member => new[] { member.Name, Names.Of(member.Role), Day(member.Until) });
+        var rows = list.Members.Select(member =>
+            new[] { member.Name, Names.Of(member.Role), Day(member.Until), NameKey(file.Roster, member.Name) });
         List<string> lines =
         [
             $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
             $"Fingerprint: {file.Roster.Federation}",
-            TextTable.Of(["MEMBER", "ROLE", "CERTIFICATE UNTIL"], rows),
+            TextTable.Of(["MEMBER", "ROLE", "CERTIFICATE UNTIL", "KEY"], rows),
             .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
         ];
         return Task.FromResult(Reply(document, string.Join('\n', lines)));
+    }
+
+    // An officer's page shows the same digits of a new key.
+    private static string NameKey(Roster roster, string name)
+    {
+        var hospital = roster.Hospitals.Where(one => $"{one}" == name).Select(roster.KeyOf).FirstOrDefault();
+        return (roster.FindPerson(name)?.Key ?? hospital) is { } key ? $"{key.Hash}"[..16] : "";
     }
 
     public static async Task<OperatorReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
