@@ -73,12 +73,12 @@ def send(
     metrics: Optional[Mapping[str, Any]] = None,
     pictures: Optional[Mapping[str, bytes]] = None,
 ) -> None:
-    """Gives the task's result to the node.
+    """Gives the task's result to the node. Predictions and metrics count only in round 0, which only tests.
 
     :param weights: The trained weights, with the names and shapes that ``init`` had.
     :param patients: On how many patients the script trained.
     :param loss: The mean training loss.
-    :param predictions: What the *received* model predicts for each row with ``held_out`` = 1, before training: the
+    :param predictions: In round 0, what the *received* model predicts for each row with ``held_out`` = 1: the
         probability of yes, a number in the target's unit, or one probability for each of ``task.classes``.
     :param outcomes: The truth for the same rows: 0 or 1, a number, the index of the class, or 0 or 1 for each label.
     :param metrics: Name -> one value for each held-out patient, for the *received* model. NaN leaves a patient out. A

@@ -8,6 +8,7 @@ from typing import Any, Mapping, Optional, Union
 
 import numpy as np
 
+from . import _tests
 from ._alone import Alone
 from ._layout import Layout, to_array
 from ._node import Node
@@ -23,6 +24,7 @@ class Program:
 
     def __init__(self, weights: Mapping[str, Any]) -> None:
         self._layout = Layout(weights)
+        _tests.begin(None)
         folder = os.environ.get("FEDACTORS_TRAINER")
         self._node: Union[Node, Alone] = Node(Path(folder)) if folder else Alone(self._layout.split(weights))
         self._ready: Optional[Task] = None  # the script has not received it yet
@@ -42,6 +44,7 @@ class Program:
         if not self.is_running() or self._ready is None:
             raise Stopped("There is no further task. Call fedactors.receive() only while fedactors.is_running().")
         self._open, self._ready = self._ready, None
+        _tests.begin(self._open)
         return self._open
 
     def progress(self, done: int, total: Optional[int]) -> None:
@@ -65,6 +68,8 @@ class Program:
         if p is not None and y is not None:
             _check_predictions(p, y)
         measured = {name: _read_metric(name, values) for name, values in metrics.items()}
+        if p is not None or measured:
+            _tests.check_table(self._open)
         drawn = {str(caption): _check_picture(png) for caption, png in pictures.items()}
         trained = self._layout.split(weights)
         for name, array in trained.items():
@@ -73,6 +78,7 @@ class Program:
         known = None if loss is None or not math.isfinite(loss) else float(loss)  # JSON has no infinity
         self._node.finish(Result(trained, int(patients), known, p, y, measured, drawn))
         self._open = None
+        _tests.begin(None)
 
     def close(self) -> None:
         self._node.close()

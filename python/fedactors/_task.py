@@ -9,17 +9,17 @@ import numpy as np
 
 @dataclass(frozen=True)
 class Task:
-    """One round of training at this hospital."""
+    """One round of training at this hospital, or one test of a model."""
 
     weights: Dict[str, np.ndarray]
     """The model to start from, with the names, shapes and types that the script gave to ``init``."""
 
     data: Path
-    """A folder with this task's patients: ``patients.csv``, and the files and folders that its columns name. The path
-    is the same in every round. Read the table anew for each task: the patients can differ."""
+    """A folder with this task's patients: ``patients.csv``, and the files and folders that its columns name. Read the
+    table anew for each task: only a task of round 0 has the held-out patients."""
 
     round: int
-    """Rounds count from 1. In round 0, the script only tests the model, and need not train."""
+    """Rounds count from 1. In round 0, the script only tests the model, and sends the weights back unchanged."""
 
     seed: int
     """Seeds the script's random numbers, so that a repeated task gives the same result. Below 2**32."""

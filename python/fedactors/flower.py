@@ -29,7 +29,7 @@ class NumPyClient(Protocol):
 def run(client: NumPyClient, config: Optional[Mapping[str, Any]] = None, names: Optional[Iterable[str]] = None) -> None:
     """Takes part with a client until there is no further task.
 
-    Each round calls ``evaluate`` with the received parameters, then ``fit``. The numbers in the metrics of ``evaluate``
+    A task that trains calls ``fit``. A task that tests calls ``evaluate``. The numbers in the metrics of ``evaluate``
     become metrics of the job, and its loss is ``test-loss``. The keys ``predictions`` and ``outcomes`` have
     the meaning that ``fedactors.send`` gives them. The training loss is ``train_loss`` or ``loss`` in the metrics of
     ``fit``.
@@ -47,12 +47,11 @@ def run(client: NumPyClient, config: Optional[Mapping[str, Any]] = None, names: 
         facts = {"server_round": task.round, "seed": task.seed, "data": str(task.data), "folder": str(task.folder)}
         settings = {**(config or {}), **task.settings, **facts}
         parameters = list(task.weights.values())
-        test = _evaluate(client, parameters, settings)
         if task.round == 0:
-            fedactors.send(task.weights, patients=0, **test)
+            fedactors.send(task.weights, patients=0, **_evaluate(client, parameters, settings))
             continue
         parameters, patients, training = client.fit(parameters, settings)
-        fedactors.send(_name(keys, parameters), patients, training.get("train_loss", training.get("loss")), **test)
+        fedactors.send(_name(keys, parameters), patients, training.get("train_loss", training.get("loss")))
 
 
 def _evaluate(client: NumPyClient, parameters: Arrays, settings: Dict[str, Any]) -> Dict[str, Any]:

@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import tracemalloc
 import unittest
 from pathlib import Path
@@ -136,8 +137,8 @@ class AloneTests(ScriptTest):
 
         with contextlib.redirect_stderr(io.StringIO()) as said:
             fa.flower.run(Client(), {"lr": 0.1}, names=["weight", "bias"])
-        self.assertEqual(seen, [("evaluate", "."), ("fit", 1, 0.1, 2)])
-        self.assertIn("10 patients, loss 0.1000, test-loss 0.7000, accuracy 0.5000", said.getvalue())
+        self.assertEqual(seen, [("fit", 1, 0.1, 2)])
+        self.assertIn("10 patients, loss 0.1000", said.getvalue())
         self.assertEqual(list(safetensors.read("start.safetensors")), ["weight", "bias"])
 
     def test_a_flower_client_keeps_the_names_of_the_model_that_holds_its_arrays(self) -> None:
@@ -185,6 +186,52 @@ class NodeTests(ScriptTest):
         node = kind(self.folder)
         self.addCleanup(node.close)
         return node
+
+    def test_an_optimizer_moves_no_weight_in_a_task_that_only_tests(self) -> None:
+        node = self.node()
+        weight = torch.nn.Parameter(torch.zeros(1))
+        fa.init({"w": weight})
+        node.accept()
+        optimizer = torch.optim.SGD([weight], 1)
+        for task, round, expected in (("a", 1, 1), ("b", 0, 1), ("c", 2, 2)):
+            node.give(task, {"w": np.zeros(1)}, round=round)
+            fa.receive()
+            weight.grad = -torch.ones(1)
+            with contextlib.redirect_stderr(io.StringIO()):
+                optimizer.step()
+            fa.send({"w": weight}, 1)
+            self.assertEqual(weight.item(), expected)
+
+    def test_a_script_cannot_test_on_the_table_of_a_training_task(self) -> None:
+        node = self.node()
+        fa.init(MODEL)
+        node.accept()
+        node.give("a", FLOATS, round=0)
+        task = fa.receive()
+        earlier = self.folder / "earlier"
+        earlier.mkdir()
+        (earlier / "patients.csv").write_text("age")
+        (earlier / "patients.csv").read_text()
+        with self.assertRaisesRegex(ValueError, "earlier task"):
+            fa.send(MODEL, 0, metrics={"dice": 0.5})
+        (task.data / "patients.csv").read_text()
+        fa.send(MODEL, 0, metrics={"dice": 0.5})
+
+    def test_a_flower_client_only_evaluates_in_a_task_that_tests(self) -> None:
+        node = self.node()
+
+        class Client:
+            def get_parameters(self, config):
+                return [np.zeros(1, np.float32)]
+
+            def evaluate(self, parameters, config):
+                node.say(type="stop", reason="")
+                return 0.7, 4, {"accuracy": 0.5}
+
+        threading.Thread(target=lambda: (node.accept(), node.give("a", {"w": np.zeros(1)}, round=0))).start()
+        fa.flower.run(Client(), names=["w"])
+        metrics = safetensors.read(self.folder / "results" / "a.metrics.safetensors")
+        self.assertEqual(metrics, {"test-loss": 0.7, "accuracy": 0.5})
 
     def test_a_task_goes_to_the_script_and_its_result_to_the_node(self) -> None:
         for kind in (FakeNode, FakeDistantNode):

@@ -38,7 +38,7 @@ def build():
     return model.to(memory_format=torch.channels_last)
 
 
-@functools.lru_cache(1)  # the images are read again only for another job or table
+@functools.lru_cache(2)  # one table for training and one for tests
 def read_patients(folder, job, table):
     slices = {}
     for row in csv.DictReader(io.StringIO(table)):
@@ -173,15 +173,18 @@ def main():
         torch.manual_seed(task.seed)
         model.load_state_dict(to_torch(task.weights))
         patients = read_patients(task.data, task.job, (task.data / "patients.csv").read_text("utf-8"))
-        trained = [patient for patient in patients if not patient.is_held_out]
-        tested = [patient for patient in patients if patient.is_held_out]
+        if task.round > 0:
+            trained = [patient for patient in patients if not patient.is_held_out]
+            loss = train(model, trained, choose_rate(task), task.settings["batch-size"])
+            fa.send(from_torch(model.state_dict()), len(trained), loss)
+            continue
 
-        # The metrics describe the received model, so they come before the training.
+        # Round 0 only tests the received model.
+        tested = [patient for patient in patients if patient.is_held_out]
         predictions = [segment(model, patient) for patient in tested]
         dice = [measure_dice(predicted, patient) for predicted, patient in zip(predictions, tested)]
         pictures = draw_examples(tested, predictions, dice) if task.wants_pictures else None
-        loss = train(model, trained, choose_rate(task), task.settings["batch-size"]) if task.round > 0 else None
-        fa.send(from_torch(model.state_dict()), len(trained), loss, metrics={"dice": dice}, pictures=pictures)
+        fa.send(task.weights, 0, metrics={"dice": dice}, pictures=pictures)
 
 
 if __name__ == "__main__":

@@ -81,15 +81,11 @@ def main():
         torch.manual_seed(task.seed)
         model.load_state_dict(to_torch(task.weights))
         images, labels, test_images, test_labels = load(task.data)
-        predictions = predict(model, test_images)  # of the received model
-        loss = train(model, images, labels)
-        fa.send(
-            from_torch(model.state_dict()),
-            patients=len(images),
-            loss=loss,
-            predictions=predictions,
-            outcomes=test_labels,
-        )
+        if task.round == 0:  # the task only tests the received model
+            fa.send(task.weights, patients=0, predictions=predict(model, test_images), outcomes=test_labels)
+        else:
+            loss = train(model, images, labels)
+            fa.send(from_torch(model.state_dict()), patients=len(images), loss=loss)
 
 
 if __name__ == "__main__":

@@ -78,7 +78,8 @@ internal sealed class ProgramComparison(
         return await trainer.ShowAsync(weights.ParameterBytes(), rows, cancel);
     }
 
-    /// <param name="home">A script may expect held-out patients in every round. It gets those of this hospital.</param>
+    /// <param name="home">A script may expect held-out patients in every round. It gets stand-ins for this hospital's.
+    /// </param>
     private async Task<TestedModel> TrainAsync(
         string name, Records patients, int home, int hospitals, CancellationToken cancel)
     {

@@ -26,7 +26,7 @@ public sealed class GroupedProgramTests
             y, tests = table[:, -2], table[:, -1] == 1
             weight = task.weights["weight"].copy()
             answers = 1 / (1 + np.exp(-x[tests] @ weight))
-            for _ in range(20):
+            for _ in range(20 if task.round > 0 else 0):
                 weight += 0.3 * x[~tests].T @ (y[~tests] - 1 / (1 + np.exp(-x[~tests] @ weight))) / sum(~tests)
             fa.send({"weight": weight}, patients=10**9, loss=-1, predictions=answers, outcomes=y[tests])
         """;

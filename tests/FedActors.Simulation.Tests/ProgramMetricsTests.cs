@@ -214,7 +214,7 @@ public sealed class ProgramMetricsTests
                 test = [row for row in rows if row["held_out"] == "1"]
                 y, volume = (np.array([float(row[name]) for row in test]) for name in ("tumour", "volume"))
                 age = task.weights["age"][0]
-                fa.send({"age": task.weights["age"] + 1}, 20, 1.0, {{sent}})
+                fa.send({"age": task.weights["age"] + (task.round > 0)}, 20, 1.0, {{sent}})
             """);
         using (var start = File.Create(PathOf("start.safetensors")))
             Safetensors.Write(start, ModelLayout.Of(["age 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);

@@ -4,6 +4,7 @@
 //  Missing:  as in R. "false & missing" is false, "true | missing" is true, and a missing value is in no list.
 
 using System.Globalization;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 
@@ -254,10 +255,12 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
             };
         if (value.IsName)
             throw source.Refuse(value, $"The text needs a value in quotes here, but has '{text}'.");
-        if (!column.Values.Contains(text))
-            throw source.Refuse(value, $"'{text}' is not a declared value of '{column.Name}'.",
-                $"The values are: {string.Join(", ", column.Values)}.");
-        return column.Values.IndexOf(text);
+        if (column.Values.Contains(text))
+            return column.Values.IndexOf(text);
+        var what = $"'{text}' is not a declared value of '{column.Name}'.";
+        if (LookAlikes.Find(text, column.Values, mayQuote: true) is { } alike)
+            what += $" It looks like one, but has {alike.Describe()}.";
+        throw source.Refuse(value, what, $"The values are: {string.Join(", ", column.Values)}.");
     }
 
     private double ReadCut(DeclaredColumn column, Syntax value)

@@ -5,13 +5,15 @@ namespace FedActors.Analyses.Tables;
 
 /// <summary>
 /// Checks the rows of a query against a dictionary. Afterwards numbers and booleans are numbers, a category has its
-/// declared words, and declared codes are missing. No other value changes.
+/// declared words, and declared codes are missing. A number within rounding error of a multiple of its step is that
+/// multiple. No other value changes.
 /// </summary>
 /// <param name="source">Is named in faults, and says whether they may quote a value.</param>
 public sealed class DictionaryCheck(Table table, PatientSource source)
 {
     private const int Gap = -1;
     private const int Undeclared = -2;
+    private const int MostComparedWords = 100;
 
     /// <summary>The table with its declared columns in their declared types. Other columns stay as they are.</summary>
     /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary.</exception>
@@ -56,9 +58,11 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private Checked CheckNumbers(Column column, DeclaredColumn declared)
     {
         var isGap = FindGaps(column, declared.Missing);
-        if (column.IsText && Report(column, IsWord, "is not a number", AdviseOnWords(column)) is { } words)
+        if (column.IsText && Report(column, IsWord, "is not a number", AdviseOnWords(column), SpellNumber)
+            is { } words)
             return new Checked(column, words);
         var numbers = column.IsText || !declared.Missing.IsEmpty ? Convert(column, isGap, column.Number) : column;
+        numbers = SnapToSteps(numbers, declared);
         var (least, most) = numbers.Range(table.Rows);
         if (!IsOutside(least) && !IsOutside(most))
             return new Checked(numbers, null);
@@ -70,6 +74,29 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         bool IsWord(int row) => !isGap(row) && double.IsNaN(column.Number(row));
 
         bool IsOutside(double number) => number < declared.Minimum || number > declared.Maximum;
+    }
+
+    private Column SnapToSteps(Column numbers, DeclaredColumn declared)
+    {
+        if (declared.Step is not (> 0 and var step))
+            return numbers;
+        var grid = new StepGrid(step);
+        var row = 0;
+        while (row < table.Rows && grid.Snap(numbers.Number(row)).Equals(numbers.Number(row)))
+            row++;
+        if (row == table.Rows)
+            return numbers;
+        var snapped = Convert(numbers, numbers.IsMissing, one => grid.Snap(numbers.Number(one)));
+        // A code such as 99.9 has the same rounding error.
+        return declared.Missing.IsEmpty ? snapped : Convert(snapped, FindGaps(snapped, declared.Missing), snapped.Number);
+    }
+
+    private static string[] SpellNumber(string word) => SpellPlainly(word, Column.NumberOf);
+
+    private static string[] SpellPlainly(string word, Func<string, double> read)
+    {
+        var plain = LookAlikes.Simplify(word);
+        return double.IsNaN(read(plain)) ? [] : [plain];
     }
 
     private static string AdviseOnWords(Column column)
@@ -90,7 +117,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         Func<int, double> read = column.IsText ? row => answers[column.Code(row)] : column.Number;
         var fault = Report(column, row => !isGap(row) && read(row) is not (0 or 1),
             "has other values than true and false, or 1 and 0,",
-            $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}.");
+            $"Write a condition in the query: {Sql.Replacing(column.Name, $"{Sql.Name(column.Name)} = VALUE")}.",
+            word => SpellPlainly(word, Table.AnswerOf));
         return new Checked(column.IsText || !declared.Missing.IsEmpty ? Convert(column, isGap, read) : column, fault);
     }
 
@@ -107,7 +135,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
         var fault = Report(column, row => codes[row] == Undeclared,
             $"has other values than {HospitalChecks.Some(declared.Values)}",
-            $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}");
+            $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}",
+            _ => declared.Values);
         return new Checked(new Column(column.Name, codes, declared.Values) { Declared = declared.Type }, fault);
 
         int FindWord(string word) => declared.Values.IndexOf(word) is >= 0 and var place
@@ -149,7 +178,9 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private Column Convert(Column column, Func<int, bool> isGap, Func<int, double> read) =>
         new(column.Name, [.. Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : read(row))]);
 
-    private Fault? Report(Column column, Func<int, bool> isWrong, string problem, string remedy)
+    // expect: the allowed values that a wrong word may look like.
+    private Fault? Report(Column column, Func<int, bool> isWrong, string problem, string remedy,
+        Func<string, IReadOnlyCollection<string>>? expect = null)
     {
         var rows = Enumerable.Range(0, table.Rows).Where(isWrong).ToList();
         if (rows.Count == 0)
@@ -157,6 +188,17 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var what = $"'{column.Name}' {problem} in {rows.Count:#,0} of {table.Rows:#,0} rows.";
         if (source.MayQuote)
             what += $" The first is row {rows[0] + 1:#,0}, with '{PeerText.Safe(column.Text(rows[0])!)}'.";
+        foreach (var word in rows.Select(row => column.Text(row)!).Distinct().Take(MostComparedWords))
+        {
+            var allowed = expect?.Invoke(word) ?? [];
+            if (!column.IsText || LookAlikes.Find(word, allowed, source.MayQuote) is not { } alike)
+                continue;
+            what += $" A value looks like an allowed one, but has {alike.Describe()}.";
+            remedy = alike.Repair(column.Name, allowed, source.MayQuote) is { } repair
+                ? $"If both mean the same, write: {Sql.Replacing(column.Name, repair)}."
+                : "'fedactors data check' shows the value, and how to repair it.";
+            break;
+        }
         if (table.Find(PatientRoles.Hospital) is { } hospitals)
         {
             var counts = rows.CountBy(row => hospitals.Text(row) ?? "no hospital")
@@ -167,9 +209,16 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
             $"{remedy} If a value means unknown, make it NULL, or declare it in the dictionary: missing = [CODE].");
     }
 
-    private Fault ReportAbsent(string column) => new(FaultNumber.DictionaryBroken,
-        $"The dictionary declares '{column}', but the query returns no such column.", source.Where,
-        "Add the column to the query, or remove its entry from the dictionary.");
+    private Fault ReportAbsent(string column)
+    {
+        var what = $"The dictionary declares '{column}', but the query returns no such column.";
+        var alike = table.Columns.Select(other => LookAlikes.Find(other.Name, [column], source.MayQuote))
+            .FirstOrDefault(one => one is not null);
+        if (alike is not null)
+            what += $" A column's name looks the same, but has {alike.Describe()}.";
+        return new Fault(FaultNumber.DictionaryBroken, what, source.Where,
+            "Add the column to the query, or remove its entry from the dictionary.");
+    }
 
     private sealed record Checked(Column Column, Fault? Fault);
 }

@@ -58,6 +58,15 @@ public sealed record MetricSums(Metric Metric, long Tested)
         return sums with { Averaged = sums.Patients };
     }
 
+    /// <summary>Whether two tests of the same patients have nearly the same mean.</summary>
+    /// <param name="share">The largest difference, as a share of the metric's range.</param>
+    public bool IsNear(MetricSums other, double share)
+    {
+        var mean = (double)Sum / Math.Max(1, Patients);
+        var otherMean = (double)other.Sum / Math.Max(1, other.Patients);
+        return Math.Abs(mean - otherMean) <= share * Steps;
+    }
+
     /// <summary>Reads the totals of <see cref="Write"/>.</summary>
     public static MetricSums Read(Metric metric, ReadOnlySpan<long> counts) => new(metric, (long)Join(counts, 0))
     {

@@ -94,6 +94,7 @@ public enum FaultNumber
     TrainerFolderUnusable = 4055,
     TrainerNotApproved = 4056,
     TrainerOverLimit = 4057,
+    TrainerTestsAnotherModel = 4058,
     Separation = 4060,
     Aliased = 4061,
     PenaltyDecides = 4062,

@@ -3,6 +3,7 @@
 //      values are empty. If a patient has several rows, the column patient numbers the patients from 1. It holds no
 //      id. The folder also has the files and folders that columns of the type file name, under the
 //      same relative names.
+//  Training: a script gets no held-out patient while it trains. See ForTraining.
 //  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
 using System.Collections.Immutable;
@@ -29,6 +30,7 @@ public sealed class PatientFolder
     private readonly Records _heldOut;
     private readonly PatientSource _source;
     private PatientFile[]? _files;
+    private ImmutableArray<string> _shuffled = [];
 
     /// <param name="train">The patients to train on.</param>
     /// <param name="heldOut">The patients to evaluate on; of the same table.</param>
@@ -44,7 +46,8 @@ public sealed class PatientFolder
     }
 
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
-    /// as training patients, because most programs fail without any. Nothing that a program learns is used.</summary>
+    /// as training patients, because most programs fail without any. <see cref="TestedWeights"/> refuses a program
+    /// that learns from them.</summary>
     public static PatientFolder Create(JobPlan job, Records train, Records heldOut, PatientSource source) =>
         new(train, job.IsSum ? train : heldOut, source);
 
@@ -199,6 +202,27 @@ public sealed class PatientFolder
     public PatientFolder GroupOf(int group, int groups) =>
         new(_train.GroupOf(group, groups), _heldOut.GroupOf(group, groups), _source);
 
+    /// <summary>The patients of a task that trains: none is held out. Many scripts test in every task, and fail without
+    /// held-out rows. So copies of training patients stand in for them.</summary>
+    /// <param name="hasStandIns">False if no patient may appear twice.</param>
+    internal PatientFolder ForTraining(bool hasStandIns)
+    {
+        // With another number than in a test, the node refuses the predictions of a script that keeps this table.
+        var count = Math.Min(_heldOut.Count + 1, _train.Count);
+        if (count == _heldOut.Count)
+            count--;
+        if (!hasStandIns || _heldOut.Count == 0)
+            count = 0;
+        var places = Enumerable.Range(0, TrainedRows).Where(place => _train.Patients[place] < count).ToList();
+        var standIns = new Records(
+            _train.Table, [.. places.Select(place => _train.Rows[place])], _train.Patients[..places.Count]);
+        return new PatientFolder(_train, standIns, _source);
+    }
+
+    /// <summary>The same patients, but the training rows have each other's values in these columns.</summary>
+    internal PatientFolder Shuffle(ImmutableArray<string> columns) =>
+        new(_train, _heldOut, _source) { _shuffled = columns, _files = _files };
+
     /// <summary>The number of patients to train on.</summary>
     public int Trained => _train.Count;
 
@@ -260,8 +284,11 @@ public sealed class PatientFolder
 
     private void WriteTable(StreamWriter text)
     {
-        var columns = _train.Table.Columns.Select(column => (Column: column, column.HoldsWords)).ToArray();
-        foreach (var (column, _) in columns)
+        var columns = _train.Table.Columns.Select(column => (Column: column, column.HoldsWords,
+            IsShuffled: _shuffled.Contains(column.Name, StringComparer.OrdinalIgnoreCase))).ToArray();
+        var donors = _train.Rows.ToArray();
+        new Random(1).Shuffle(donors);
+        foreach (var (column, _, _) in columns)
             text.Write(Field(column.NamesFiles ? PatientSource.FileColumn : column.Name) + ",");
         var numbersPatients = _train.HasSeveralRows || _heldOut.HasSeveralRows;
         if (numbersPatients)
@@ -269,10 +296,11 @@ public sealed class PatientFolder
         text.WriteLine(PatientRoles.HeldOut);
         foreach (var (records, side, first) in new[] { (_train, "0", 1), (_heldOut, "1", _train.Count + 1) })
         {
-            foreach (var (row, patient) in records.Rows.Zip(records.Patients))
+            foreach (var (place, patient) in records.Patients.Index())
             {
-                foreach (var (column, holdsWords) in columns)
+                foreach (var (column, holdsWords, isShuffled) in columns)
                 {
+                    var row = isShuffled && side == "0" ? donors[place] : records.Rows[place];
                     text.Write(holdsWords ? Field(column.Text(row) ?? "")
                         : NumberText(column.Number(row)));
                     text.Write(',');

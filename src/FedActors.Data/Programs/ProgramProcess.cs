@@ -16,6 +16,7 @@ internal sealed class ProgramProcess
 {
     /// <summary>Folders in the trainer's folder.</summary>
     public const string Program = "program", Tasks = "tasks", Results = "results", Data = "data", Scratch = "scratch";
+    public const string TestData = "test-data";
 
     /// <summary>The folder for messages as files.</summary>
     public const string Lines = "lines";

@@ -4,11 +4,12 @@
 //            works on the task goes on, whether the node crashed or the hub repeats the round.
 //  Faults:   a program that ends early, hangs or returns nonsense is ended with all of its children. The task gets a
 //            second program. If this one fails too, TrainAsync throws. Only the hospital's log tells why.
+//  Tests:    a task either trains or tests. A script that trains gets no held-out patient. A script that tests must
+//            not train: see TestedWeights.
 //  Patients: the folder holds a copy of them. It is deleted when the job closes, or a day after the last task.
 //            A job's lasting folder stays longer: see JobFolders.
 //  Protocol: docs/trainers.md
 
-using System.Runtime.InteropServices;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -26,6 +27,9 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     // Until then, a hub that waits for a slow hospital may repeat the round.
     internal static readonly TimeSpan Unused = TimeSpan.FromDays(1);
 
+    // The name of a task that tests begins with this.
+    private const string TestPrefix = "test-";
+
     private TrainerProgram _program;
     private readonly PatientFolder _all;
     private readonly Action<string> _log;
@@ -35,11 +39,12 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     private readonly ITimer _unused;
     private readonly SemaphoreSlim _turn = new(1);                              // for a task, or to delete or close
     private readonly CancellationTokenSource _closing = new();
+    private readonly Dictionary<string, WrittenTable> _tables = [];             // by the name of their folder
     private PatientFolder _patients;                                            // those of the job
     private JobPlan? _job;
     private ProgramVersion? _version;                                           // null if the hospital starts it
     private Digest? _accepted;                                                  // the plan that runs this version
-    private Digest? _table;
+    private bool _hasPassedControl;
     private long _unreadable;                                                   // images, in the last round
     private ProgramLine? _line;
     private ProgramProcess? _process;
@@ -47,7 +52,6 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     private Task _ending = Task.CompletedTask;
     private Task _cleaning = Task.CompletedTask;
     private Task _group = Task.CompletedTask;                                   // the training of the current group
-    private (WeakReference Model, TaskFiles Files)? _last;                      // a large model is not kept for this
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
@@ -153,7 +157,8 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
     {
         _job = job;
-        _table = null;
+        _tables.Clear();
+        _hasPassedControl &= HasAccepted(job);
         _unreadable = 0;
         var misfit = HasAccepted(job) ? null : await AcceptAsync(job);
         var isPrivate = job.Privacy.Mode != PrivacyMode.Off;
@@ -201,7 +206,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
             update.Span.Clear();
             return TrainingResult.WithoutPatients;
         }
-        var result = await RunAsync(task, null, files => files.ReadResult(
+        var result = await RunAsync(task, TaskKind.Training, null, files => files.ReadResult(
             task.Job.Model.Layout, task.Model.Span, update.Span, _patients), stop);
         var unreadable = task.Job.Model.Network.Length == 0 ? 0 : _patients.TrainedRows - result.Patients;
         if (unreadable > 0 && unreadable != _unreadable)
@@ -216,27 +221,12 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     }
 
     /// <inheritdoc />
-    /// <remarks>A script returns the predictions of the model that it received. So the last task usually has
-    /// them.</remarks>
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
         var job = _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
         if (HasNobody(job))
             return new ProgramTest(job, _patients.HeldOut).Read(null, null);
-        if (_last is not { } last || last.Model.Target != FindArray(model))
-            return await RunAsync(
-                new TrainingTask(job, 0, model, 0), null, files => files.ReadPredictions(job, _patients), stop);
-        try
-        {
-            return last.Files.ReadPredictions(job, _patients);
-        }
-        catch (FormatException e)
-        {
-            var fault = Unfit(e);
-            _log(fault.Message);
-            Failed?.Invoke(fault);
-            throw fault;
-        }
+        return (await TestAsync(model, draws: false, stop)).Predictions;
     }
 
     /// <inheritdoc />
@@ -252,7 +242,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         var weights = new byte[job.Model.Element.Size() * model.Length];
         job.Model.Element.Write(model.Span, weights);
         var only = new PatientTask(_patients.RowsOf(patients.Span), clip);
-        await RunAsync(new TrainingTask(job, 0, weights, 0), only,
+        await RunAsync(new TrainingTask(job, 0, weights, 0), TaskKind.Training, only,
             files => files.ReadSum(job.Model.Layout, sum.Span), stop);
     }
 
@@ -262,15 +252,14 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         ReadOnlyMemory<byte> model, IEnumerable<int> heldOut, CancellationToken stop)
     {
         var only = new PatientTask([.. heldOut.Select(row => new[] { _patients.TrainedRows + row })], Clip: null);
-        return await RunAsync(new TrainingTask(_job!, 0, model, 0), only, files => files.ReadImages(), stop);
+        return await RunAsync(
+            new TrainingTask(_job!, 0, model, 0), TaskKind.Test, only, files => files.ReadImages(), stop);
     }
 
     /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
     public Task<(Predictions Predictions, IReadOnlyList<SeenImage> Pictures)> TestAndDrawAsync(
-        ReadOnlyMemory<byte> model, CancellationToken stop) => RunAsync(
-        new TrainingTask(_job!, 0, model, 0), new PatientTask([], Clip: null),
-        files => (files.ReadPredictions(_job!, _patients), files.ReadImages()), stop);
+        ReadOnlyMemory<byte> model, CancellationToken stop) => TestAsync(model, draws: true, stop);
 
     /// <inheritdoc />
     /// <remarks>Each group gets a new folder and new processes, so the program knows of no other group. A program can
@@ -304,6 +293,38 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     // the program must run all the same, because it may add the noise.
     private bool HasNobody(JobPlan job) => _patients.Trained == 0 && job.Privacy.Mode == PrivacyMode.Off;
 
+    private async Task<(Predictions Predictions, IReadOnlyList<SeenImage> Pictures)> TestAsync(
+        ReadOnlyMemory<byte> model, bool draws, CancellationToken stop)
+    {
+        var job = _job!;
+        Predictions? control = null;
+        if (job.Model.IsUnknownProgram && !_hasPassedControl)
+            control = await RunAsync(new TrainingTask(job, 0, model, 1), TaskKind.Control, null, ReadTest, stop);
+        var only = draws ? new PatientTask([], Clip: null) : null;
+        var (test, pictures) = await RunAsync(new TrainingTask(job, 0, model, 0), TaskKind.Test, only,
+            files => (ReadTest(files), draws ? files.ReadImages() : []), stop);
+        if (control is not null && TestedWeights.CheckControl(_program, test, control) is { } differs)
+        {
+            var fault = new FaultException(differs);
+            _log(fault.Message);
+            Failed?.Invoke(fault);
+            throw fault;
+        }
+        _hasPassedControl = true;
+        return (test, pictures);
+
+        Predictions ReadTest(TaskFiles files)
+        {
+            var figures = files.ReadPredictions(job, _patients);
+            if (!job.Model.IsUnknownProgram || !TestedWeights.HasFigures(figures))
+                return figures;
+            var layout = job.Model.Layout;
+            if (TestedWeights.CheckReturned(_program, layout, model.Span, files.ReadWeights(layout)) is { } changed)
+                throw new FaultException(changed);
+            return figures;
+        }
+    }
+
     private async Task TrainAloneAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
     {
         var patients = _all.Of(task.Job.Model, isPrivate: true).GroupOf(group, task.Job.Privacy.Groups!.Value)
@@ -317,7 +338,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         {
             // The hospital started the program for all groups. WhatIsNotEnforced() says so.
             _patients = patients;
-            _table = null;
+            _tables.Clear();
             await _jobs.DeleteAsync(task.Job);
             try
             {
@@ -447,8 +468,8 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     }
 
     // Does a task, unless it is done already, and reads the program's result.
-    private async Task<T> RunAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
-        CancellationToken stop)
+    private async Task<T> RunAsync<T>(
+        TrainingTask task, TaskKind kind, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
         await _turn.WaitAsync(either.Token);
@@ -460,7 +481,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
             {
                 try
                 {
-                    return await TryAsync(task, only, read, either.Token);
+                    return await TryAsync(task, kind, only, read, either.Token);
                 }
                 catch (FaultException e)
                 {
@@ -487,21 +508,22 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         }
     }
 
-    private async Task<T> TryAsync<T>(TrainingTask task, PatientTask? only, Func<TaskFiles, T> read,
-        CancellationToken stop)
+    private async Task<T> TryAsync<T>(
+        TrainingTask task, TaskKind kind, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
     {
         Directory.CreateDirectory(_folder);
-        _table ??= await WritePatientsAsync();
+        var table = await ProvidePatientsAsync(kind);
         _jobs.Use(task.Job);
         // A finished task is not done again. So the id covers everything that the result depends on. With declared
         // noise, each attempt draws a new seed, but any seed will do.
         var id = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(PlanHash.Of(task.Job))
             .Int32(task.Round).Int64(task.Job.Privacy.Declared ? 0 : unchecked((long)task.Seed))
-            .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_version?.Hash ?? default).Digest(_table.Value)
-            .Text($"{only}").Seal().ToString()[..32];
+            .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_version?.Hash ?? default).Digest(table.Hash)
+            .Text($"{kind} {only}").Seal().ToString()[..32];
+        if (kind != TaskKind.Training)
+            id = TestPrefix + id;
         var files = new TaskFiles(_folder, id);
-        _last = null;
         if (_process is null && !IsAttached && ProgramProcess.Find(_folder) is { } left)
         {
             _process = left;                                                    // an earlier node started it
@@ -511,10 +533,9 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         try
         {
             if (!files.IsDone)
-                await WorkAsync(task, only, id, files, stop);
+                await WorkAsync(task, only, table.Folder, files, stop);
             var result = read(files);
             _line?.Commit(id);
-            _last = (new WeakReference(FindArray(task.Model)), files);
             _open = null;
             if (_program.Gpus > 0)
                 End("The task is done.");                                       // the next job may need the GPU
@@ -538,17 +559,36 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         End("The job has no further task.");
         await _ending;
         await _cleaning;
-        _table = null;
-        _last = null;
+        _tables.Clear();
         if (!IsAttached && _group.IsCompleted)
             await WorkFolder.DeleteGroupsAsync(_folder);
         await WorkFolder.DeletePatientsAsync(_folder, IsAttached);
     }
 
+    // FedActors' own program keeps training and test apart itself, so one table serves all of its tasks.
+    private async Task<WrittenTable> ProvidePatientsAsync(TaskKind kind)
+    {
+        var job = _job!;
+        if (!job.Model.IsUnknownProgram)
+            kind = TaskKind.Training;
+        var folder = kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
+        if (_tables.GetValueOrDefault(folder) is { } known && known.Kind == kind)
+            return known;
+        var patients = kind switch
+        {
+            // Declared noise covers one row of each patient, and a script might train on the stand-ins.
+            TaskKind.Training when job.Model.IsUnknownProgram => _patients.ForTraining(!job.Privacy.Declared),
+            TaskKind.Control => _patients.Shuffle([.. Preparation.Of(job.Model).Target.Columns]),
+            _ => _patients,
+        };
+        var hash = await WritePatientsAsync(patients, folder);
+        return _tables[folder] = new WrittenTable(kind, folder, hash);
+    }
+
     // A program that the hospital starts may still work on a task of another job, and then read this job's patients.
     // Its result must never count, even if that job returns. So each change of the job draws a new name for the
     // patients.
-    private async Task<Digest> WritePatientsAsync()
+    private async Task<Digest> WritePatientsAsync(PatientFolder patients, string folder)
     {
         var file = Path.Combine(_folder, WorkFolder.PatientsNameFile);
         var plan = $"{PlanHash.Of(_job!)}";
@@ -559,13 +599,9 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
                 ProgramProcess.HideLog(_folder);
             File.WriteAllText(file, $"{plan} {Guid.NewGuid()}");
         }
-        var table = _patients.WriteTo(Path.Combine(_folder, ProgramProcess.Data));
+        var table = patients.WriteTo(Path.Combine(_folder, folder));
         return new CanonicalWriter("FA/trainer-patients/v1").Text(File.ReadAllText(file)).Digest(table).Seal();
     }
-
-    // The array that holds a model. HospitalRound evaluates the very model that it trained on.
-    private static byte[]? FindArray(ReadOnlyMemory<byte> model) =>
-        MemoryMarshal.TryGetArray(model, out var part) ? part.Array : null;
 
     // At a node, the message does not repeat what the program wrote.
     private FaultException Unfit(Exception e) => new(new Fault(FaultNumber.TrainerResultUnfit,
@@ -576,15 +612,16 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         _program.Where, _patients.MayQuote ? "Correct the program." : "'fedactors simulate' says what does not fit."));
 
     private async Task WorkAsync(
-        TrainingTask task, PatientTask? only, string id, TaskFiles files, CancellationToken stop)
+        TrainingTask task, PatientTask? only, string data, TaskFiles files, CancellationToken stop)
     {
+        var id = files.Id;
         if (!files.IsThere)
             files.Write(task.Job.Model.Layout, task.Model.Span, only);
         Directory.CreateDirectory(Path.Combine(_folder, ProgramProcess.Results));
         _line ??= new ProgramLine(_folder, isLocal: !IsAttached);
         var process = IsAttached ? null : await StartAsync(task.Job, id, stop);
         _open = id;
-        _line.Give(id, TaskMessage.Create(task, only, id));
+        _line.Give(id, TaskMessage.Create(task, only, id, data));
         await DeleteOthersAsync(id);                                          // takes time, so the program begins first
         ProgramMessage? moved = null;
         var since = Environment.TickCount64;
@@ -659,10 +696,12 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         _ending = process.EndAsync(isFriendly ? Farewell : TimeSpan.Zero);
     }
 
+    // A test keeps the round's training, because the hub may repeat the round.
     private async Task DeleteOthersAsync(string id)
     {
+        var pattern = id.StartsWith(TestPrefix, StringComparison.Ordinal) ? $"{TestPrefix}*" : "*";
         var tasks = Directory.CreateDirectory(Path.Combine(_folder, ProgramProcess.Tasks));
-        foreach (var old in tasks.EnumerateDirectories().Where(old => old.Name != id))
+        foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != id))
             await new TaskFiles(_folder, old.Name).DeleteAsync();
     }
 
@@ -683,4 +722,6 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     private Fault FolderFault(Exception e) => new(FaultNumber.TrainerFolderUnusable,
         $"The folder of the training program '{_program.Name}' cannot be used: {e.Message}", _folder,
         "Check the space on the disk and the rights of the node's user.");
+
+    private sealed record WrittenTable(TaskKind Kind, string Folder, Digest Hash);
 }

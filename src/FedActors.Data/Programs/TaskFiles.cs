@@ -74,6 +74,16 @@ internal sealed record TaskFiles(string Root, string Id)
             : throw new FormatException("The number of patients is missing.");
     }
 
+    /// <summary>Reads the weights that the program sent back, in the layout's type.</summary>
+    /// <exception cref="FormatException">The result does not fit the model.</exception>
+    public byte[] ReadWeights(ModelLayout layout)
+    {
+        var weights = new byte[layout.Element.Size() * layout.Length];
+        using var file = Open(Result);
+        Safetensors.Read(file, layout, weights);
+        return weights;
+    }
+
     /// <summary>Reads a sum of clipped gradients.</summary>
     /// <param name="sum">Overwritten.</param>
     /// <exception cref="FormatException">The sum does not fit the model, or is not finite.</exception>

@@ -8,7 +8,8 @@ namespace FedActors.Data.Programs;
 internal static class TaskMessage
 {
     /// <param name="only">Null if the program trains on all patients.</param>
-    public static object Create(TrainingTask task, PatientTask? only, string id) => new
+    /// <param name="data">The folder with the patients.</param>
+    public static object Create(TrainingTask task, PatientTask? only, string id, string data) => new
     {
         type = "task",
         task = id,
@@ -18,7 +19,7 @@ internal static class TaskMessage
         folder = $"{ProgramProcess.Tasks}/{id}",
         result = $"{ProgramProcess.Results}/{id}",
         classes = task.Job.Model.Classes,
-        data = ProgramProcess.Data,
+        data,
         jobFolder = JobFolders.Name(task.Job),
         settings = ProgramSetting.ToJson(task.Job.Model.Settings),
         plan = DescribeNetwork(task.Job),

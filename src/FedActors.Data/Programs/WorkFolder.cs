@@ -57,6 +57,7 @@ internal static class WorkFolder
         if (!File.Exists(Path.Combine(folder, PatientsNameFile)))
             return;
         await Leftovers.DeleteAsync(Path.Combine(folder, ProgramProcess.Data));
+        await Leftovers.DeleteAsync(Path.Combine(folder, ProgramProcess.TestData));
         await Leftovers.DeleteAsync(Path.Combine(folder, ProgramProcess.Tasks));
         await Leftovers.RenewAsync(Path.Combine(folder, ProgramProcess.Results));
         if (!isAttached)

@@ -40,8 +40,9 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var asText = new List<string>();
         foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM read_csv({arguments})"))
         {
-            // Other whole numbers keep their spelling anyway. Dates become ISO dates.
+            // Other whole numbers keep their spelling anyway. A copied date needs no guess of its format.
             var isText = mayAddTypes && (type == "BIGINT" && hexadecimal.Contains(name)
+                || type is "DATE" or "TIMESTAMP" && isCopied?.Invoke(name) == true && !uses.IsUsed(name)
                 || type is "DOUBLE" or "BOOLEAN" && (uses.IsOnlyText(name, type == "DOUBLE")
                     || isCopied?.Invoke(name) == true && uses.IsUntouched(name)));
             if (isText)

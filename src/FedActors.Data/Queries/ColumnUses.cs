@@ -62,6 +62,17 @@ internal sealed class ColumnUses
         HasNaturalJoin || _compared.Count > 0 || _ranked.Count > 0
             || _uses.Exists(one => one.Use is not (Use.Neutral or Use.Number or Use.Returned));
 
+    /// <summary>Whether the query does more than to pass its columns on with a *.</summary>
+    public bool UsesAnyColumn => HasNaturalJoin || _compared.Count > 0 || _uses.Count > 0;
+
+    /// <summary>Whether the query names the column, joins by it, or may reach it without its name.</summary>
+    public bool IsUsed(string column)
+    {
+        var names = NamesOf(column);
+        names.UnionWith(NamesOf(Any));
+        return HasNaturalJoin || _uses.Exists(one => names.Contains(one.Column)) || _compared.Exists(names.Overlaps);
+    }
+
     /// <summary>For each comparison of columns with each other: whether a column takes part.</summary>
     public IEnumerable<Predicate<string>> Comparisons =>
         _compared.Select(names => (Predicate<string>)(column => NamesOf(column).Overlaps(names)));

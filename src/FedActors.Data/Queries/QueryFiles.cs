@@ -134,9 +134,10 @@ internal static partial class QueryFiles
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
-        var codes = tree["statements"] is JsonArray and [{ } select]
-            ? new CodeColumns(connection, new ColumnUses(select), isCopied, source.Where)
-            : null;
+        var uses = tree["statements"] is JsonArray and [{ } select] ? new ColumnUses(select) : null;
+        var codes = uses is null ? null : new CodeColumns(connection, uses, isCopied, source.Where);
+        if (uses is not null)
+            CheckDates(new DateColumns(connection, uses, source.Where), readings.Values.OfType<Reading>());
         var mayBeMixed = false;
         var query = Rewrite(reading => codes is null || reading.Own is not { } own ? "" : reading.Reader switch
         {
@@ -169,6 +170,17 @@ internal static partial class QueryFiles
 
         string Rewrite(Func<Reading, string> optionOf) => Texts().Replace(source.Query, match =>
             readings[match.Index] is { } reading ? reading.With(optionOf(reading)) : match.Value);
+    }
+
+    private static void CheckDates(DateColumns dates, IEnumerable<Reading> readings)
+    {
+        foreach (var reading in readings)
+        {
+            if (reading is not { Reader: "read_csv" or "read_json", Own: { } own })
+                continue;
+            var files = HospitalChecks.Some([.. reading.Paths.Select(path => Path.GetFileName(path))]);
+            dates.Check(reading.Reader, reading.Arguments + own, OptionsIn(own), files);
+        }
     }
 
     // Null if the text does not name files.

@@ -64,7 +64,7 @@ public sealed class PaperTests
                 task = fa.receive()
                 rows = csv.DictReader(open(task.data / "patients.csv"))
                 y = np.array([float(row["sick"]) for row in rows if row["held_out"] == "1"])
-                fa.send({"w": task.weights["w"] + 1}, 20, 1.0, {{sent}})
+                fa.send({"w": task.weights["w"] + (task.round > 0)}, 20, 1.0, {{sent}})
             """);
         using (var start = File.Create(job.PathOf("start.safetensors")))
             Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
