@@ -29,7 +29,7 @@ public sealed class TestedModelTests
     [Test]
     public async Task A_PyTorch_script_that_tests_after_it_trains_reports_the_exported_model()
     {
-        WriteScript("import torch", "weight = torch.nn.Parameter(torch.tensor(task.weights['w']))",
+        WriteScript("torch", "weight = torch.nn.Parameter(torch.tensor(task.weights['w']))",
             "optimizer = torch.optim.SGD([weight], 1)", "(-weight.sum()).backward()", "optimizer.step()",
             "w = weight.detach().numpy()", Test);
 
@@ -39,7 +39,7 @@ public sealed class TestedModelTests
     [Test]
     public async Task A_script_that_trains_on_all_rows_gets_no_held_out_patient()
     {
-        WriteScript(Load, "assert task.round == 0 or max(float(row['x']) for row in rows) < 60", TrainUnlessTesting,
+        WriteScript("sys", Load, "assert task.round == 0 or max(float(row['x']) for row in rows) < 60", TrainUnlessTesting,
             "assert len(y) > 0", Test);
 
         Assert.That((await RunAsync()).Metrics!.Brier, Is.EqualTo(0.9 * 0.04 + 0.1 * 0.64).Within(1e-4));
@@ -50,7 +50,7 @@ public sealed class TestedModelTests
     [TestCase("twice", Load, TrainUnlessTesting, "answers = np.random.default_rng(task.seed).random(len(y))")]
     public void A_script_that_tests_another_model_is_refused(string cause, string first, string second, string third)
     {
-        WriteScript(first, second, third);
+        WriteScript("sys", first, second, third);
 
         var refusal = Assert.ThrowsAsync<FaultException>(() => RunAsync());
 
@@ -61,19 +61,20 @@ public sealed class TestedModelTests
     public async Task A_validation_refuses_a_script_that_learns_from_the_patients_whom_it_tests()
     {
         // The script remembers the outcome of each training patient, and sends the weights back unchanged.
-        WriteScript(Load, TrainUnlessTesting,
+        WriteScript("sys", Load, TrainUnlessTesting,
             "known = {row['x']: float(row['sick']) for row in rows if row['held_out'] == '0'}",
             "answers = [known.get(row['x'], 0.5) * float(row['x']) / 400 for row in rows if row['held_out'] == '1']");
         await RunAsync();
 
-        var refusal = Assert.ThrowsAsync<FaultException>(
-            () => RunAsync("test", "analysis = validate, model.from = fit"));
+        var validation = await SimulatedAnalysis.RunAsync(
+            WriteJob("test", "analysis = validate, model.from = fit"), CancellationToken.None);
 
-        Assert.That(refusal!.Message, Does.Contain("FA-4058"));
+        Assert.That(validation.Result.Metrics, Is.Null);
+        Assert.That(validation.Notes, Has.Some.Contain("FA-4058"));
     }
 
-    private void WriteScript(params string[] lines) => File.WriteAllText(PathOf("train.py"), $$"""
-        import csv, fedactors as fa, numpy as np
+    private void WriteScript(string module, params string[] lines) => File.WriteAllText(PathOf("train.py"), $$"""
+        import csv, {{module}}, fedactors as fa, numpy as np
         w = np.zeros(1)
         fa.init({"w": w})
         while fa.is_running():
@@ -84,9 +85,15 @@ public sealed class TestedModelTests
             fa.send({"w": w}, 20, 1.0, predictions=answers, outcomes=y)
         """);
 
-    private async Task<JobResult> RunAsync(
-        string name = "fit",
-        string settings = "training.rounds = 2, model { kind = external, trainer = own, start = start.safetensors }")
+    private async Task<JobResult> RunAsync()
+    {
+        var options = WriteJob(
+            "fit", "training.rounds = 2, model { kind = external, trainer = own, start = start.safetensors }");
+        await SimulationRun.RunAsync(options with { Compares = false }, new Silence(), CancellationToken.None);
+        return JobResult.Parse(File.ReadAllBytes(PathOf("fit", "result.json")));
+    }
+
+    private SimulationOptions WriteJob(string name, string settings)
     {
         using (var start = File.Create(PathOf("start.safetensors")))
             Safetensors.Write(start, ModelLayout.Of(["w 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
@@ -99,9 +106,7 @@ public sealed class TestedModelTests
                 FROM range(360) numbers(i)"""
             }
             """");
-        var options = new SimulationOptions(PathOf("job.conf"), null, PathOf(name), [], Fresh: false);
-        await SimulationRun.RunAsync(options with { Compares = false }, new Silence(), CancellationToken.None);
-        return JobResult.Parse(File.ReadAllBytes(PathOf(name, "result.json")));
+        return new SimulationOptions(PathOf("job.conf"), null, PathOf(name), [], Fresh: false);
     }
 
     private string PathOf(params string[] parts) => Path.Combine([_folder, .. parts]);

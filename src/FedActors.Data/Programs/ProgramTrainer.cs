@@ -537,7 +537,8 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
             var result = read(files);
             _line?.Commit(id);
             _open = null;
-            if (_program.Gpus > 0)
+            // A control and its test need the same process.
+            if (_program.Gpus > 0 && kind != TaskKind.Control)
                 End("The task is done.");                                       // the next job may need the GPU
             return result;
         }

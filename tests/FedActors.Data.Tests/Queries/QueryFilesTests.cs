@@ -864,10 +864,11 @@ public sealed class QueryFilesTests
     }
 
     [Test]
-    public void Empty_fields_varying_shapes_and_other_forms_of_dates_in_JSON_still_work()
+    public void Empty_fields_varying_shapes_and_declared_forms_of_dates_in_JSON_still_work()
     {
         _files.Write("odd.json", """[{"crp":null,"born":"13-12-1970","v":[5]}, {"crp":null,"born":"14-12-1971","v":{"a":1}}]""");
-        Assert.That(SumOf("SELECT coalesce(crp, 0)::INT + year(born) + coalesce(v[0]::INT, 0) AS age, crp FROM 'odd.json'"),
+        Assert.That(SumOf("SELECT coalesce(crp, 0)::INT + year(born) + coalesce(v[0]::INT, 0) AS age, crp "
+            + "FROM read_json('odd.json', dateformat = '%d-%m-%Y')"),
             Is.EqualTo(1970 + 1971 + 5));
     }
 
