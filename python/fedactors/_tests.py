@@ -64,7 +64,7 @@ def _skip_in_tests(step: Callable[..., Any], parameter: type) -> Callable[..., A
 
 @functools.lru_cache(None)  # once
 def _advise() -> None:
-    _log.warning("Round 0 only tests, so the optimizer's steps are skipped. To save time, train only if task.round > 0.")
+    _log.warning("Round 0 only tests, so the optimizer skips its steps. To save time, train only if task.round > 0.")
 
 
 @functools.lru_cache(None)  # once: nobody can remove such a hook

@@ -4,7 +4,7 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Simulation.Tests;
 
-/// <summary>A program's test figures belong to the exported model, and to patients that it has not trained on.</summary>
+/// <summary>A program's figures belong to the exported model, and to patients that it has not trained on.</summary>
 [Category(Needs.Programs)]
 public sealed class TestedModelTests
 {
@@ -25,7 +25,7 @@ public sealed class TestedModelTests
     [TearDown]
     public void Delete() => Directory.Delete(_folder, recursive: true);
 
-    // Each task would add 1 to the weight. The exported model has 2, so it predicts 0.2. A tenth of the patients is sick.
+    // Each task would add 1 to the weight. The exported model has 2, so it predicts 0.2. One in ten is sick.
     [Test]
     public async Task A_PyTorch_script_that_tests_after_it_trains_reports_the_exported_model()
     {
@@ -39,8 +39,8 @@ public sealed class TestedModelTests
     [Test]
     public async Task A_script_that_trains_on_all_rows_gets_no_held_out_patient()
     {
-        WriteScript("sys", Load, "assert task.round == 0 or max(float(row['x']) for row in rows) < 60", TrainUnlessTesting,
-            "assert len(y) > 0", Test);
+        WriteScript("sys", Load, "assert task.round == 0 or max(float(row['x']) for row in rows) < 60",
+            TrainUnlessTesting, "assert len(y) > 0", Test);
 
         Assert.That((await RunAsync()).Metrics!.Brier, Is.EqualTo(0.9 * 0.04 + 0.1 * 0.64).Within(1e-4));
     }

@@ -87,8 +87,10 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         if (row == table.Rows)
             return numbers;
         var snapped = Convert(numbers, numbers.IsMissing, one => grid.Snap(numbers.Number(one)));
+        if (declared.Missing.IsEmpty)
+            return snapped;
         // A code such as 99.9 has the same rounding error.
-        return declared.Missing.IsEmpty ? snapped : Convert(snapped, FindGaps(snapped, declared.Missing), snapped.Number);
+        return Convert(snapped, FindGaps(snapped, declared.Missing), snapped.Number);
     }
 
     private static string[] SpellNumber(string word) => SpellPlainly(word, Column.NumberOf);

@@ -11,7 +11,7 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Data.Programs;
 
-/// <summary>Checks that a program's figures belong to the model of the task. No fault holds a patient's value.</summary>
+/// <summary>Checks that a program's figures belong to the task's model. No fault holds a patient's value.</summary>
 internal static class TestedWeights
 {
     // A program may hold its weights in bfloat16, which keeps 8 bits. Float16 has steps of 2^-24 near 0.
@@ -53,7 +53,7 @@ internal static class TestedWeights
             return null;
         return new Fault(FaultNumber.TrainerTestsAnotherModel,
             $"The training program '{program.Name}' tested the same weights twice, with different results. So its "
-                + "predictions and metrics depend on an earlier task, on the training patients' outcomes, or on chance.",
+                + "predictions and metrics depend on an earlier task, on the training outcomes, or on chance.",
             program.Where,
             "Let the script load task.weights before it tests. In round 0, call model.eval(), fit nothing, and draw "
                 + "no random numbers.");

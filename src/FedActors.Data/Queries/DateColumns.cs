@@ -1,5 +1,5 @@
 //  Dates in CSV and JSON files
-//      DuckDB guesses the format of dates. It reads 02/01/2018 as a day in January, unless some other value has a second
+//      DuckDB guesses the format of dates. It reads 02/01/2018 as a day in January, unless another value has a second
 //      number above 12.
 //  Rule:     only ISO dates need no declared format. A query that uses another date or timestamp is refused, also if
 //            the guess would be right. A column that only a * passes on is not used: no job can read a date.
