@@ -153,7 +153,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     private string NameFindings(string job) => Path.Combine(folder.Path, $"{job}.findings.json");
 
-    private void WriteJson<T>(string path, T content) =>
+    private static void WriteJson<T>(string path, T content) =>
         WriteFile(path, writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(content, ResultJson.Compact)));
 
     private static T? ReadJson<T>(string path) where T : class

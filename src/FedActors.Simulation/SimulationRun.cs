@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using FedActors.Actors.Configuration;
 using FedActors.Analyses;
 using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Validation;
 using FedActors.Core.Aggregation;

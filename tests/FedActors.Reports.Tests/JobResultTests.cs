@@ -23,7 +23,8 @@ public sealed class JobResultTests
 
         var result = Simulate(job);
 
-        Assert.That(ReadCounts(job), Is.EqualTo("""{"total":6000,"used":6000,"heldOut":0,"events":2100,"leftOut":[]}"""));
+        Assert.That(ReadCounts(job),
+            Is.EqualTo("""{"total":6000,"used":6000,"heldOut":0,"events":2100,"leftOut":[],"hospitals":3}"""));
         Assert.That(result.Evaluation, Is.EqualTo(new TestedPatients(HeldOut: false, 6000)));
         Assert.That(result.Metrics!.Auroc, Is.EqualTo((5 / 7.0 + 8 / 13.0) / 2).Within(1e-12));
         Assert.That(result.Warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4081"]));
@@ -40,7 +41,7 @@ public sealed class JobResultTests
 
         var result = Simulate(job);
 
-        Assert.That(result.Patients! with { LeftOut = [] }, Is.EqualTo(new PatientCounts(300, 190, 50, 95, []) { Rows = 380 }));
+        Assert.That(result.Patients! with { LeftOut = [] }, Is.EqualTo(new PatientCounts(300, 190, 50, 95, []) { Rows = 380, Hospitals = 3 }));
         Assert.That(result.Patients!.LeftOut.Select(one => $"{one.Reason}: {one.Patients}"),
             Is.EqualTo(["where: 50", "no value in the target 'sick': 10"]));
         Assert.That((result.Evaluation!.Patients, result.Metrics!.N), Is.EqualTo((50, 100)));

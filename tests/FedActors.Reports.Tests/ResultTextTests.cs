@@ -1,6 +1,5 @@
 using CsCheck;
 using FedActors.Core.Evaluation;
-using FedActors.Reports.Comparisons;
 
 namespace FedActors.Reports.Tests;
 

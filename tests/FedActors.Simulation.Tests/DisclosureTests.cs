@@ -194,7 +194,7 @@ public sealed class DisclosureTests : IDisposable
     {
         _hospitals.X = "range // 200";
         var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, "
-            + "rounds = 8 }, cohort.minimum = 1";
+            + "rounds = 8 }, cohort.minimum = 1, secure-aggregation.enabled = off";
 
         var result = await _hospitals.RunAsync(job);
         var simulated = await SimulationRun.RunAsync(_hospitals.WriteJob(job), new Silence(), default);
@@ -207,14 +207,14 @@ public sealed class DisclosureTests : IDisposable
 
     // The first job ends by itself. The second one lowers its own limit, so the hospitals must refuse it.
     [TestCase(3, "The filter on 'x' selects no patient")]
-    [TestCase(1, "refused")]
+    [TestCase(2, "refused")]
     public void A_job_ends_after_the_count_if_fewer_hospitals_give_patients_than_the_policy_wants(int least, string says)
     {
         _hospitals.X = "range // 200";
         _hospitals.MinimumCohort = 3;
 
         var end = Fail("analysis = regression, family = binomial, formula = \"died ~ age\", where = \"x >= 1\"\n"
-            + $"cohort.minimum = {least}");
+            + $"cohort.minimum = {least}, secure-aggregation.enabled = {(least > 2 ? "on" : "off")}");
 
         Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 2 gave").And.Contain(says));
         Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 3)));
@@ -409,8 +409,9 @@ public sealed class DisclosureTests : IDisposable
     {
         var limits = AnalysisCatalog.Create(_hospitals.Read($"{Train}, inputs = [age, sex]")).Limits;
 
-        Assert.That(limits.Sums.Take(3), Is.EqualTo([
-            "counts of patients in each group", "sums and sums of squares of each column",
+        Assert.That(limits.Sums.Take(5), Is.EqualTo([
+            "counts of patients in each group", "the moments of each column, and its correlation with the outcome",
+            "whether a column differs from that of the other hospitals", "sums and sums of squares of each column",
             "changes of the model's weights (at most 5)"]));
         Assert.That((limits.MostCells, limits.HasArithmetic), Is.EqualTo((0, false)));
     }

@@ -84,7 +84,7 @@ public sealed class OwnTablesTests
     public void A_description_warns_counts_each_person_once_and_gives_whole_quartiles_of_whole_numbers()
     {
         Load(Flaw.Placeholders, Files,
-            "(row_number() OVER () + 1) // 2 AS patient, 1 + row_number() OVER () % 3 AS stage");
+            "(row_number() OVER () + 1) // 2 AS patient, 1 + (row_number() OVER () + 1) // 2 % 3 AS stage");
         var described = SimulatedJob.Describe(Options, CancellationToken.None);
         Assert.That(described.Notes, Has.Some.Contain("In 'CRP', a group of values"));
         Assert.That(described.Shown.Patients, Is.EqualTo(120));
@@ -178,7 +178,7 @@ public sealed class OwnTablesTests
         {
             Overrides = [new("job.cohort.minimum", "2"), new("job.secure-aggregation.enabled", "off")],
         };
-        Assert.That(SimulatedJob.Load(Job("0"), default).Notes, Has.Some.StartsWith("h1: The target 'died' has the same value"));
+        Assert.That(SimulatedJob.Describe(Job("0"), default).Notes, Has.Some.Match("^h1: .*'died' is constant"));
         Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("300 at h1"));
         Assert.That(SimulatedJob.Describe(Job("NULL"), default).Shown.Hospitals, Is.EqualTo(2));
         Assert.That(() => SimulatedJob.Load(Job("1 + range % 2"), default),

@@ -25,6 +25,8 @@ internal sealed class CheckedColumn
         var type = all.Used.IsCategory ? ColumnType.Category : ColumnType.Number;
         _expression = Expression.Read(new DeclaredColumn(Name, type) { Values = input.Values });
         var isOpen = all.Used.Known >= Math.Max(EnoughPatients, small.Minimum);
+        // The sums of the large groups would tell those of a small one.
+        isOpen &= !levels.Any(count => small.IsSmall(count)) && !small.IsSmall(others);
         if (all.Used.IsCategory)
         {
             // Of two values, the second says all.
@@ -33,7 +35,6 @@ internal sealed class CheckedColumn
             Features = isOpen ? [.. large.Select(Indicate)] : [];
             return;
         }
-        isOpen &= !levels.Any(count => small.IsSmall(count)) && !small.IsSmall(others);
         HasProfile = isOpen && others > 0;
         Features = isOpen ? [_expression] : [];
     }

@@ -26,6 +26,9 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     // Means lie far apart if they differ by this many deviations, or by this factor.
     private const double FarDeviations = 1.6, FarFactor = 4;
 
+    // The others are a mixture of unlike hospitals if their deviation is this many times the hospital's own.
+    private const double Mixed = 1.5;
+
     private Share Heap => new(Excess, Mode.Total);
 
     /// <summary>The most frequent value. Only a hospital's own profile has it.</summary>
@@ -78,10 +81,21 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     // most patients of the others, and a sound hospital is not blamed for a faulty one among them.
     private static bool IsApart(PowerSums own, PowerSums others, Chance chance)
     {
-        if (own.Patients == 0 || others.Patients == 0)
+        if (own.Patients == 0 || others.Patients == 0 || IsWithMajority(own, others))
             return false;
         var error = others.Deviation * Math.Sqrt(1 / own.Patients + 1 / others.Patients);
         return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.Errors * error);
+    }
+
+    // One large faulty hospital can be most of the others. Their values then spread widely, and this hospital lies
+    // within one deviation of the mean of all.
+    private static bool IsWithMajority(PowerSums own, PowerSums others)
+    {
+        var share = own.Patients / (own.Patients + others.Patients);
+        var distance = own.Mean - others.Mean;
+        var variance = share * own.Deviation * own.Deviation + (1 - share) * others.Deviation * others.Deviation
+            + share * (1 - share) * distance * distance;
+        return others.Deviation > Mixed * own.Deviation && (1 - share) * Math.Abs(distance) < Math.Sqrt(variance);
     }
 
     // Another faulty hospital widens the others' deviation. So the hospital's own deviation counts too.

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Tables;
 
 namespace FedActors.Analyses.Describe;
 

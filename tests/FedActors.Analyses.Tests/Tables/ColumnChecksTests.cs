@@ -1,4 +1,3 @@
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Data.Drafting;

@@ -13,7 +13,10 @@ public sealed class PolicyRulesTests
     internal static readonly UpdateLimits Updates = new(
         [Algorithm.FedAvg, Algorithm.FedProx], MinimumRange: 1, MinimumRangePerPath: 0.5, MaximumLearningRate: 3,
         MaximumLocalSteps: 20, MaximumL2PerPatient: 0.1, MaximumProximalMu: 0.5, MinimumBatchSize: 4,
-        MaximumWeights: 100, MinimumWeightCap: 1000);
+        MaximumWeights: 100, MinimumWeightCap: 1000)
+    {
+        AllowsTrainingWithoutNoise = true,
+    };
 
     private static readonly HospitalPolicy Policy = new(
         "ward", WithoutNoise.Refuse, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],

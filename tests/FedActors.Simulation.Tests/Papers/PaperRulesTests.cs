@@ -178,7 +178,7 @@ public sealed class PaperRulesTests
             + "50) AS bled FROM 'ward.csv'";
 
         var result = await Paper.RunAsync(
-            "analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [400]", Query);
+            "analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [200]", Query);
 
         Assert.That(result.Curves.Select(curve => curve.Group), Is.EqualTo(["sex=M"]));
         Assert.That(result.FindTable("log-rank")!.Rows.Select(row => row.Values[1]), Is.All.NaN);

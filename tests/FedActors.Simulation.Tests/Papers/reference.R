@@ -114,6 +114,9 @@ add("cox by hospital", 'analysis = regression, family = cox, formula = "Surv(day
 grid <- c(30, 90, 200, 300); d$rounded <- c(grid, 999)[findInterval(d$days, grid, left.open = TRUE) + 1]
 s <- summary(survfit(Surv(rounded, died) ~ arm + smokes, d), times = grid); group <- trimws(as.character(s$strata))
 t <- survdiff(Surv(days, died) ~ arm + smokes + strata(hospital, sex), d)
+# A point needs five patients who are observed until its time.
+is_seen <- mapply(function(g, time) sum(paste0("arm=", d$arm, ", smokes=", d$smokes) == g & d$days >= time) >= 5, group, s$time)
+s <- lapply(unclass(s)[c("surv", "lower", "upper", "n.risk", "time")], `[`, is_seen); group <- group[is_seen]
 add("curves of six groups", 'analysis = survival, formula = "Surv(days, died) ~ arm + smokes + strata(sex)", times = [30, 90, 200, 300]',
   c(named(s$surv, "survival", group, s$time, "survival"), named(s$lower, "survival", group, s$time, "low"),
     named(s$upper, "survival", group, s$time, "high"), named(s$n.risk, "survival", group, s$time, "atRisk"),

@@ -87,7 +87,7 @@ internal static class MadeUpRun
     public static JobResult Result { get; } = TestModel() with
     {
         Hospitals = Hospitals,
-        ModelSha256 = WeightsSha256,
+        ModelSha256 = $"{ModelHash.Of(Model.Model, Model.Weights.ParametersHash)}",
         WeightsSha256 = WeightsSha256,
         SecureAggregation = Summary.SecureAggregation,
         Training = new TrainingSummary("fedavg", 60, 1, 1),

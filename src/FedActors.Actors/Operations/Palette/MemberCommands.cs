@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
+using FedActors.Core.Identity;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
 namespace FedActors.Actors.Operations.Palette;
