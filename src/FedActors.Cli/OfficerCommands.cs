@@ -213,8 +213,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private List<string> Warn(StudyReview review)
     {
         var warnings = review.ListWarnings().Select(ApprovalPage.Clean).ToList();
-        foreach (var warning in warnings)
-            terminal.ProgressText.WriteLine($"warning: {warning}");
+        terminal.Warn(warnings);
         return warnings;
     }
 

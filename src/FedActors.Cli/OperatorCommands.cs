@@ -150,7 +150,7 @@ internal static class OperatorCommands
         var result = await ExportAsync(node, job, folder, terminal, cancel);
         if (!isJson)
             PaperText.PrintTables(terminal.Output, result);
-        terminal.Notes(result.Warnings.Select(warning => $"{warning}"));
+        terminal.Warn(result.Warnings);
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
         terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
         return (int)ExitCode.Done;

@@ -116,7 +116,8 @@ internal static class SimulateCommand
             PaperText.Print(terminal.Output, result);
             terminal.Output.WriteLine($"Report: {report}");
         });
-        terminal.Notes(notes.Concat(result.Warnings.Select(warning => $"{warning}")));
+        terminal.Notes(notes);
+        terminal.Warn(result.Warnings);
         return (int)ExitCode.Done;
     }
 

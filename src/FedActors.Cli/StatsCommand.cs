@@ -57,7 +57,8 @@ internal static class StatsCommand
     /// <summary>Writes the result's files, and prints its figures.</summary>
     public static void Publish(DescribedPatients patients, string? folder, Terminal terminal, bool isJson)
     {
-        terminal.Notes(patients.Notes.Concat(patients.Result.Warnings.Select(warning => $"{warning}")));
+        terminal.Notes(patients.Notes);
+        terminal.Warn(patients.Result.Warnings);
         var page = new ResultFolder(folder ?? Path.Combine("out", patients.Result.Job)).WritePatients(patients);
         terminal.Answer(isJson, patients.Result.Description!, () => Print(terminal.Output, patients, page));
     }

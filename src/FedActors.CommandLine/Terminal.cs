@@ -43,6 +43,12 @@ public sealed record Terminal(
             ProgressText.WriteLine($"note: {note}");
     }
 
+    public void Warn<T>(IEnumerable<T> warnings)
+    {
+        foreach (var warning in warnings)
+            ProgressText.WriteLine($"warning: {warning}");
+    }
+
     /// <summary>The process's own streams. NO_COLOR and the terminal's capabilities decide about colours.</summary>
     public static Terminal OfProcess()
     {

@@ -1,10 +1,10 @@
-using FedActors.Core.Numerics;
-
 namespace FedActors.Analyses.Checks;
 
 /// <summary>So many patients of a total have something.</summary>
 internal readonly record struct Share(double Count, double Total)
 {
+    private const int Few = 10;
+
     public double Value => Total > 0 ? Count / Total : 0;
 
     /// <summary>The patients of the total who lack it.</summary>
@@ -13,7 +13,14 @@ internal readonly record struct Share(double Count, double Total)
     /// <summary>The share among the other hospitals, if this is the share among all.</summary>
     public Share Without(Share own) => new(Math.Max(0, Count - own.Count), Math.Max(0, Total - own.Total));
 
-    public override string ToString() => $"{NumberText.Of(100 * Value, 2)} %";
+    /// <summary>A percentage. It tells no small count, because an officer also reads the other hospitals' shares.
+    /// </summary>
+    public override string ToString() => (Count, Rest.Count) switch
+    {
+        ( > 0 and < Few, _) => "a few",
+        (_, > 0 and < Few) => "nearly all",
+        _ => $"{Finding.Round(100 * Value)} %",
+    };
 }
 
 /// <summary>Decides whether chance can explain a difference. A job with more comparisons needs more evidence, so that

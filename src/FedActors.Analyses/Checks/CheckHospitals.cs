@@ -46,9 +46,10 @@ internal sealed class CheckHospitals(JobPlan job, CountCohort cohort) : IAnalysi
 
     public JobResult Finish(State state, JobResult result)
     {
+        var relations = cohort.Selection.Outcome is null ? "" : ", and their relation to the outcome,";
         if (state.Find<RaisedFlags>() is { } flags)
-            return Plan(state).Warn(result, flags.Hospitals).Explain("Each hospital compared its columns, and their "
-                + "relation to the outcome, with those of the other hospitals. These checks changed no number.");
+            return Plan(state).Warn(result, flags.Hospitals).Explain($"Each hospital compared its columns{relations} "
+                + "with those of the other hospitals. These checks changed no number.");
         if (HasEnoughData(state))
             return result.Warn(FaultNumber.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
                 + "compare their data. Declare the range of each column in the dictionary.");

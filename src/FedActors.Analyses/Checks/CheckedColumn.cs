@@ -66,11 +66,12 @@ internal sealed class CheckedColumn
                 $"{given} of the patients here have a value, and {givenByOthers} at the other hospitals.");
         if (_all.Used.Others == 0)
             return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
+        var ofDefaults = LevelShares.CompareDefaults(own.Used, _all.Used, data.Chance);
         if (!HasProfile)
-            return null;
+            return ofDefaults;
         var values = data.Sample.Read(_expression);
-        return NumberProfile.Add(data.Sample, values).Compare(NumberProfile.Read(others), data.Chance)
-            ?? FindOutliers(data.Used, values);
+        var ofProfile = NumberProfile.Add(data.Sample, values).Compare(NumberProfile.Read(others), data.Chance);
+        return ofProfile ?? ofDefaults ?? FindOutliers(data.Used, values);
     }
 
     private static bool IsEmpty(Share own, Share others, Chance chance) => own.Total > 0

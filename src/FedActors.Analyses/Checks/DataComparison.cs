@@ -79,7 +79,8 @@ internal sealed class DataComparison
             var (kind, hospitals) = same.Key;
             var names = HospitalChecks.Some([.. same], MostNamed);
             var text = kind.Warn(hospitals, same.Count() == 1 ? names : $"each of {names}");
-            result = result.Warn(kind.Number, kind == Difference.Relation ? $"{text} This is the {Outcome}." : text);
+            text = text.Replace("with the outcome", $"with the {Outcome}", StringComparison.Ordinal);
+            result = result.Warn(kind.Number, text);
         }
         return ListSpellings(result.MinimumCount)
             .Aggregate(result, (soFar, advice) => soFar.Warn(FaultNumber.ColumnDoubtful, advice));

@@ -1,5 +1,7 @@
+using System.Globalization;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Checks;
 
@@ -68,5 +70,13 @@ internal sealed record Difference(string Says, string Cause)
 /// <param name="Figures">The hospital's own figures beside those of the others, as sentences.</param>
 internal sealed record Finding(Difference Kind, string Figures)
 {
-    public OwnFinding Describe(string subject) => new($"{subject} {Kind.Says}.", $"{Figures} {Kind.Cause}".Trim());
+    /// <summary>A figure with two significant digits.</summary>
+    public static string Round(double value) =>
+        NumberText.Of(double.Parse(NumberText.Of(value, 2), CultureInfo.InvariantCulture));
+
+    public OwnFinding Describe(string subject)
+    {
+        var details = $"{Figures} {Kind.Cause}".Trim();
+        return new OwnFinding($"{subject} {Kind.Says}.", char.ToUpperInvariant(details[0]) + details[1..]);
+    }
 }

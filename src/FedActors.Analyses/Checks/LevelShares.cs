@@ -50,6 +50,24 @@ internal sealed class LevelShares
         return unlike is null ? null : new Finding(Difference.Shares, $"{unlike}");
     }
 
+    /// <summary>Compares the shares of 0 and of 1 in a column of numbers. These are the usual defaults, and a score or
+    /// a heap that all hospitals share can hide them from <see cref="NumberProfile"/>.</summary>
+    public static Finding? CompareDefaults(ColumnSizes own, ColumnSizes all, Chance chance)
+    {
+        var levels = (Level[])[CompareValue("0", ColumnSizes.Yes), CompareValue("1", ColumnSizes.No)];
+        if (Array.Find(levels, level => IsRare(level.Others, level.Own, chance)) is { } heap)
+            return new Finding(Difference.Heap, $"{heap}");
+        // If several hospitals have the heap, only those without it notice.
+        var lacked = Array.Find(levels, level => IsRare(level.Own, level.Others, chance));
+        return lacked is null ? null : new Finding(Difference.Shares, $"{lacked}");
+
+        Level CompareValue(string name, int unequal)
+        {
+            var here = new Share(own.Levels[unequal], own.Known).Rest;
+            return new Level(name, here, new Share(all.Levels[unequal], all.Known).Rest.Without(here));
+        }
+    }
+
     private static bool IsRare(Share rare, Share frequent, Chance chance) =>
         rare.Total > 0 && chance.BoundBelow(frequent) > Math.Max(Frequent, RareFactor * chance.BoundAbove(rare));
 

@@ -29,6 +29,12 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     // The others are a mixture of unlike hospitals if their deviation is this many times the hospital's own.
     private const double Mixed = 1.5;
 
+    // A hospital is not blamed for a unit that clearly most patients have.
+    private const double AboutHalf = 0.44;
+
+    // An officer reads the others' mean. That of fewer patients would tell too much, and prove nothing.
+    private const int EnoughOthers = 20;
+
     private Share Heap => new(Excess, Mode.Total);
 
     /// <summary>The most frequent value. Only a hospital's own profile has it.</summary>
@@ -66,7 +72,8 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
             return new Finding(Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
         if (LiesFar(others, chance))
             return new Finding(Difference.Far,
-                $"The mean is {Round(Values.Mean)} here, and {Round(others.Values.Mean)} at the other hospitals.");
+                $"The mean is {Finding.Round(Values.Mean)} here, and {Finding.Round(others.Values.Mean)} at the other "
+                + "hospitals.");
         // If most hospitals have the heap, only those without it notice.
         if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
             return new Finding(Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
@@ -75,16 +82,16 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
 
     private static string Write(double value) => NumberText.Of(value);
 
-    private static string Round(double value) => NumberText.Of(value, 2);
+    private static bool CanCompare(PowerSums own, PowerSums others) =>
+        own.Patients > 0 && others.Patients >= EnoughOthers;
 
     // The median lies within one deviation of the mean (Cantelli). So a hospital beyond that distance differs from
     // most patients of the others, and a sound hospital is not blamed for a faulty one among them.
     private static bool IsApart(PowerSums own, PowerSums others, Chance chance)
     {
-        if (own.Patients == 0 || others.Patients == 0 || IsWithMajority(own, others))
+        if (!CanCompare(own, others) || IsWithMajority(own, others))
             return false;
-        var error = others.Deviation * Math.Sqrt(1 / own.Patients + 1 / others.Patients);
-        return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.Errors * error);
+        return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.Errors * FindError(own, others));
     }
 
     // One large faulty hospital can be most of the others. Their values then spread widely, and this hospital lies
@@ -113,8 +120,24 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     {
         if (IsApart(Values, others.Values, chance) && IsDistant(Values, others.Values))
             return true;
-        var hasOtherSize = Math.Abs(Logarithms.Mean - others.Logarithms.Mean) > Math.Log(FarFactor);
-        return IsApart(Logarithms, others.Logarithms, chance)
-            && (hasOtherSize || IsDistant(Logarithms, others.Logarithms));
+        if (IsApart(Logarithms, others.Logarithms, chance) && IsDistant(Logarithms, others.Logarithms))
+            return true;
+        return HasOtherSize(Logarithms, others.Logarithms, chance);
     }
+
+    // The others may be a mixture of hospitals with this one's unit and with another. If a share p of them lies a gap
+    // g away, their mean is p·g away, and their variance is larger by p(1 - p)g². That gives both p and g.
+    private static bool HasOtherSize(PowerSums own, PowerSums others, Chance chance)
+    {
+        var distance = Math.Abs(own.Mean - others.Mean);
+        if (!CanCompare(own, others) || distance <= chance.Errors * FindError(own, others))
+            return false;
+        var excess = Math.Max(0, others.Deviation * others.Deviation - own.Deviation * own.Deviation);
+        var unlike = distance * distance / (distance * distance + excess);
+        var shareOfAll = unlike * others.Patients / (own.Patients + others.Patients);
+        return distance / unlike > Math.Log(FarFactor) && shareOfAll > AboutHalf;
+    }
+
+    private static double FindError(PowerSums own, PowerSums others) =>
+        others.Deviation * Math.Sqrt(1 / own.Patients + 1 / others.Patients);
 }

@@ -80,11 +80,7 @@ internal sealed class CountCohort : IAnalysis
         var counts = Read(state);
         if (counts.Used == 0 || counts.HospitalsWithPatients == counts.Hospitals)
             return state;
-        var remaining = new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts));
-        // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
-        if (remaining.Check(Math.Min(_job.Cohort.Minimum, RemainingHospitals.UsualMinimum)) is { } tooFew)
-            throw new FaultException(ExitCode.Refused, tooFew);
-        return state.With(remaining);
+        return new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts)).AddTo(state, _job);
     }
 
     public JobResult Finish(State state, JobResult result)

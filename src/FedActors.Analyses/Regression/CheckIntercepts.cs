@@ -25,8 +25,7 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
     {
         var fit = regression.Fitting.Read(state);
         var input = regression.CreateInput(state);
-        // Without an intercept, the estimates are no contrasts, and own intercepts would change their meaning.
-        if (state.Sums > 0 || fit.Final is null || !input.Method.HasIntercept || !ListSlopes(input.Method, fit).Any())
+        if (state.Sums > 0 || fit.Final is null || !ListSlopes(input.Method, fit).Any())
             return null;
         var method = input.Method with { HasOwnIntercepts = true };
         var point = fit.Search!.Point;
@@ -57,7 +56,7 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
     }
 
     private static IEnumerable<int> ListSlopes(FitMethod method, Fit fit) =>
-        Enumerable.Range(0, method.Columns).Skip(1).Except(fit.Search!.Aliased);
+        Enumerable.Range(0, method.Columns).Skip(method.HasIntercept ? 1 : 0).Except(fit.Search!.Aliased);
 
     private IEnumerable<(int Column, double Errors)> ListMoves(State state, double[] totals)
     {

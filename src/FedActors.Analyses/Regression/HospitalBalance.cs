@@ -14,7 +14,7 @@ internal sealed class HospitalBalance(double[] totals)
     /// <summary>The length of <see cref="Sum"/>.</summary>
     public const int Length = WeightedAt + SumsOfArms;
 
-    private const int HospitalsAt = 0, OneArmAt = 1, PlainAt = 2, WeightedAt = PlainAt + SumsOfArms;
+    private const int HospitalsAt = 0, OneArmAt = 1, WeightlessAt = 2, PlainAt = 3, WeightedAt = PlainAt + SumsOfArms;
 
     // The weight of all rows, its squares, the weight of the treated rows, and its square divided by the first.
     private const int SumsOfArms = 4;
@@ -32,8 +32,19 @@ internal sealed class HospitalBalance(double[] totals)
     {
         var weighted = SumArms(rows, rows.GetWeight);
         var countsWithOneArm = HasOneArm(rows) && weighted[0] > 0;
-        return [Math.Min(1, rows.Rows), countsWithOneArm ? 1 : 0, .. SumArms(rows, _ => 1), .. weighted];
+        var isWeightless = rows.Rows > 0 && weighted[0] == 0;
+        return
+        [
+            Math.Min(1, rows.Rows), countsWithOneArm ? 1 : 0, isWeightless ? 1 : 0,
+            .. SumArms(rows, _ => 1), .. weighted,
+        ];
     }
+
+    /// <summary>The hospitals whose patients have a weight; null if that is true of all hospitals with patients.
+    /// </summary>
+    public RemainingHospitals? FindRemaining() => totals[WeightlessAt] == 0 ? null : new RemainingHospitals(
+        (int)Math.Round(totals[HospitalsAt] - totals[WeightlessAt]),
+        "At the others, all patients are in one arm, so the propensity weights are 0.");
 
     /// <summary>The hospital's row in the table of balance. It has no means.</summary>
     public ResultRow Publish() => new(["hospital"],
@@ -46,6 +57,9 @@ internal sealed class HospitalBalance(double[] totals)
         result = result.Explain("The difference of the hospital is that of each hospital's share of treated patients.");
         if (hasStrata)
             result = result.Explain("In the propensity model, each hospital has a fixed intercept of its own.");
+        if (FindRemaining() is { } remaining)
+            result = result.Warn(FaultNumber.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
+                + $"{totals[HospitalsAt]} hospitals count in the estimates. {remaining.Causes}");
         if (hasStrata && totals[OneArmAt] > 0)
             return result.Warn(FaultNumber.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");

@@ -61,8 +61,12 @@ internal sealed class PropensityWeights : IAnalysis
         return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
     }
 
-    public State Fold(State state, OpenSum sum) =>
-        state.With(new BalanceTotals(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
+    public State Fold(State state, OpenSum sum)
+    {
+        var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        state = state.With(new BalanceTotals(totals));
+        return new HospitalBalance(totals[..HospitalBalance.Length]).FindRemaining()?.AddTo(state, _job) ?? state;
+    }
 
     public JobResult Finish(State state, JobResult result)
     {

@@ -37,7 +37,7 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
 
     /// <summary>The warning for a job that asks for a later time than <see cref="Horizon"/>.</summary>
     public string ExplainShorterHorizon(double wanted) =>
-        $"The job asks for the risk until time {NumberText.Of(wanted)}, but no patient was observed for so long. "
+        $"The job asks for the risk until time {NumberText.Of(wanted)}, but too few were observed for so long. "
         + $"The model predicts the risk until time {NumberText.Of(Horizon)} instead.";
 
     /// <summary>The value of the key <c>baseline</c> in <c>model.json</c>.</summary>
@@ -69,7 +69,13 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
            select double.Parse($"{digits}e{power}", CultureInfo.InvariantCulture),
     ];
 
-    public override int Length => Ends.Length * Width;
+    /// <summary>The horizon that the job asks for; null to leave the choice open.</summary>
+    public double? Wanted { get; init; }
+
+    public override int Length => ReachedAt + Digits.OfCount;
+
+    // After the intervals: the rows that are observed until the wanted horizon.
+    private static int ReachedAt => Ends.Length * Width;
 
     internal override IEnumerable<string> Columns => new PatientsQuestion(Model).Columns;
 
@@ -102,6 +108,7 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             events[at] += (long)patients.Labels[row];
             leaving[at]++;
         }
+        Digits.AddCount(into[ReachedAt..], patients.Outcomes.Times.ToArray().Count(time => time >= Wanted));
         // A patient who leaves in a later interval was at risk during all of this one.
         for (var (at, later) = (Ends.Length - 1, 0.0); at >= 0; later += ending[at--])
         {
@@ -112,9 +119,10 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     }
 
     /// <summary>The baseline over all hospitals.</summary>
-    /// <param name="wanted">The horizon that the job asks for. The horizon is at most the end of the last interval with
-    /// patients. If the job asks for none, the horizon is a round number near the median time.</param>
-    public static Baseline Read(ReadOnlySpan<double> sums, double? wanted = null)
+    /// <remarks>The horizon is <see cref="Wanted"/> if enough patients are observed until then, and else earlier. If the
+    /// job asks for none, it is a round number near the median time.</remarks>
+    /// <param name="minimum">The baseline ends where fewer are observed.</param>
+    public Baseline Read(ReadOnlySpan<double> sums, int minimum)
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
         var (hazard, patients, exposures) = (0.0, 0L, new List<double>());
@@ -140,9 +148,13 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         double SpentByOne(int at) => exposures[at] / (patients - (at == 0 ? 0 : left[at - 1]));
         var horizon = times.Where((time, at) => time <= median && time == Round(time)
             && (left[at] < patients || at > 0 && SpentByOne(at) > 0.75 * SpentByOne(at - 1))).LastOrDefault(median);
+        var followed = left.Count(gone => patients - gone >= minimum);
+        if (Wanted is { } wanted)
+            horizon = Digits.Count(sums[ReachedAt..]) >= minimum ? wanted : times[Math.Max(0, followed - 1)];
+        var end = Math.Min(times.Count, 1 + Math.Max(followed, times.Count(time => time < horizon)));
         // The intervals before the first event say nothing.
-        var first = Math.Max(0, hazards.FindIndex(sum => sum > 0) - 1);
-        return new Baseline([.. times[first..]], [.. hazards[first..]], Math.Min(wanted ?? horizon, times[^1]));
+        var first = Math.Clamp(hazards.FindIndex(sum => sum > 0) - 1, 0, end - 1);
+        return new Baseline([.. times[first..end]], [.. hazards[first..end]], Math.Min(horizon, times[end - 1]));
     }
 
     // The share of an interval that lies between a row's entry and its time.

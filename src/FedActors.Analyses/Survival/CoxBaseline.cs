@@ -13,19 +13,19 @@ public sealed class CoxBaseline(Func<State, JobPlan> planIn) : IAnalysis
         Sums = ["counts of events and sums of times at risk, in intervals of time"],
     };
 
-    public Step? NextStep(State state)
-    {
-        if (state.Sums > 0)
-            return null;
-        var plan = planIn(state);
-        var weights = state.Weights.As(plan.Model.Layout).Parameters;
-        var question = new BaselineQuestion(Preparation.Of(plan.Model), [.. weights]);
-        return new SumStep("baseline", plan, new Questionnaire([question]));
-    }
+    public Step? NextStep(State state) =>
+        state.Sums > 0 ? null : new SumStep("baseline", planIn(state), new Questionnaire([Ask(state)]));
 
     public State Fold(State state, OpenSum sum) =>
-        state.With(BaselineQuestion.Read(sum.Totals.AsSpan(), planIn(state).Evaluation.Horizon));
+        state.With(Ask(state).Read(sum.Totals.AsSpan(), planIn(state).MinimumCount));
 
     public JobResult Finish(State state, JobResult result) =>
         result.AddToModel("baseline", state.Find<Baseline>()!.ToJson());
+
+    private BaselineQuestion Ask(State state)
+    {
+        var plan = planIn(state);
+        var weights = state.Weights.As(plan.Model.Layout).Parameters;
+        return new BaselineQuestion(Preparation.Of(plan.Model), [.. weights]) { Wanted = plan.Evaluation.Horizon };
+    }
 }

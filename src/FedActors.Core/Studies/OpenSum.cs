@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Studies;
 
@@ -30,6 +31,14 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
 {
     /// <summary>The <c>minimum-cohort</c> of a policy that names none.</summary>
     public const int UsualMinimum = 3;
+
+    /// <summary>The state with this finding. Each hospital then compares it with its policy.</summary>
+    /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
+    public State AddTo(State state, JobPlan job) =>
+        // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
+        Check(Math.Min(job.Cohort.Minimum, UsualMinimum)) is { } tooFew
+            ? throw new FaultException(ExitCode.Refused, tooFew)
+            : state.With(this);
 
     /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
     public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(FaultNumber.CohortBelowPolicy,

@@ -20,6 +20,7 @@ internal sealed class ColumnUses
     private readonly List<string> _ranked = [];
     private readonly List<string> _comparedWithText = [];
     private readonly List<string> _converted = [];
+    private readonly List<string> _castToTime = [];
     private readonly List<string> _unquoted = [];
     private readonly List<string> _expanded = [];                               // lab, of lab.*
     private readonly JsonNode _outermost;
@@ -102,6 +103,9 @@ internal sealed class ColumnUses
 
     /// <summary>Whether the query casts the column anywhere, or gives it to a function such as trim.</summary>
     public bool IsConverted(string column) => NamesOf(column).Overlaps(_converted) || _converted.Contains(Any);
+
+    /// <summary>Whether the query casts the column to a date or a timestamp. A cast has no format.</summary>
+    public bool IsCastToTime(string column) => NamesOf(column).Overlaps(_castToTime);
 
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
     public bool SeesQuotesOf(string field) => !NamesOf(field).Overlaps(_unquoted)
@@ -227,6 +231,8 @@ internal sealed class ColumnUses
             _converted.AddRange(ColumnsIn(part["child"]));
         else if (function is not ("" or "count" or "least" or "greatest" or "median") && !ColumnsIn(part).Any())
             _converted.AddRange(part.Items("children").SelectMany(ColumnsIn));
+        if (IsCastToTime(part))
+            _castToTime.AddRange(ColumnsIn(Untrim(part["child"])));
         if (function == "->>" || function.StartsWith("json_", StringComparison.Ordinal))
             _unquoted.AddRange(ColumnsIn(part.Items("children").FirstOrDefault()));
         else if (part.ContainsKey("cast_type") && !IsCastToText(part))
@@ -285,6 +291,12 @@ internal sealed class ColumnUses
     private static bool IsGrouped(JsonObject select) => select.Items("group_expressions").Count > 0
         || $"{select["aggregate_handling"]}" == "FORCE_AGGREGATES"
         || select.Items("modifiers").Any(one => one!["distinct_on_targets"] is JsonArray { Count: 0 });
+
+    private static bool IsCastToTime(JsonObject part) => $"{part["cast_type"]?["id"]}" is var type
+        && (type == "DATE" || type.StartsWith("TIMESTAMP", StringComparison.Ordinal));
+
+    private static JsonNode? Untrim(JsonNode? node) =>
+        $"{node?["function_name"]}" is "trim" or "ltrim" or "rtrim" ? node.Items("children").FirstOrDefault() : node;
 
     private static bool IsCastToText(JsonObject part) =>
         part["cast_type"]?.ToJsonString().Contains("\"VARCHAR\"", StringComparison.Ordinal) == true;

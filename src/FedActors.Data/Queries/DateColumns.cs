@@ -27,6 +27,8 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
             return;
         foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM {reader}({arguments})"))
         {
+            if (type == "VARCHAR" && uses.IsCastToTime(name))
+                CheckCast(name, $"SELECT {Sql.Name(name)} AS spelling FROM {reader}({arguments})", files);
             foreach (Match date in DateField().Matches($"{Sql.Name(name)} {type}"))
             {
                 var field = date.Groups["name"].Value.Replace("\"\"", "\"", StringComparison.Ordinal);
@@ -37,7 +39,7 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
                     ? SpellCsv(name, arguments, given)
                     : SpellJson(name, field, arguments);
                 if (FindOtherThanIso(spellings) is { } value)
-                    throw new FaultException(Refuse(field, files, $"{reader}('FILE', {kind}format", value));
+                    throw new FaultException(Refuse(field, files, $"{reader}('FILE', {kind}format =", value));
             }
         }
     }
@@ -56,6 +58,14 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
         else if (date.Groups["last"].Length == 4)
             orders = ["%d %m %Y", "%m %d %Y"];
         return [.. orders.Select(order => order.Replace(" ", mark, StringComparison.Ordinal) + time)];
+    }
+
+    // A cast reads 31-12-24 as a day of the year 31.
+    private void CheckCast(string column, string spellings, string files)
+    {
+        var dates = $@"FROM ({spellings}) WHERE regexp_matches(spelling, '\d[-/. ]\d+[-/. ]\d')";
+        if (FindOtherThanIso(dates) is { } value)
+            throw new FaultException(Refuse(column, files, $"try_strptime({Sql.Name(column)},", value));
     }
 
     private static string SpellTime(string time)
@@ -88,7 +98,7 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
 
     private Fault Refuse(string column, string files, string call, string value)
     {
-        var calls = ListFormats(value).Select(format => $"{call} = {Sql.Text(format)})");
+        var calls = ListFormats(value).Select(format => $"{call} {Sql.Text(format)})");
         return new Fault(FaultNumber.QueryFailed,
             $"The dates of '{column}' in {files} are not ISO dates such as 2024-12-31, and the query declares no "
                 + "format. The database would guess the order of day and month.",

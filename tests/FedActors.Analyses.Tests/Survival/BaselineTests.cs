@@ -21,13 +21,14 @@ public sealed class BaselineTests
         Assert.That(baseline.Times, Has.Length.AtMost(100).And.Contain(baseline.Horizon));
     }
 
-    private static Baseline BaselineOf(double[] weights, IEnumerable<PatientTable> hospitals, double? horizon = null)
+    private static Baseline BaselineOf(
+        double[] weights, IEnumerable<PatientTable> hospitals, double? horizon = null, int minimum = 1)
     {
-        var question = new BaselineQuestion(new Preparation([], new TargetPlan()), [.. weights]);
+        var question = new BaselineQuestion(new Preparation([], new TargetPlan()), [.. weights]) { Wanted = horizon };
         var sums = new double[question.Length];
         foreach (var patients in hospitals)
             question.Count(patients, sums);
-        return BaselineQuestion.Read(sums, horizon);
+        return question.Read(sums, minimum);
     }
 
     [Test]
@@ -48,14 +49,25 @@ public sealed class BaselineTests
     }
 
     [Test]
-    public void A_job_can_choose_the_horizon_but_not_one_long_after_the_last_patient()
+    public void A_job_can_choose_the_horizon_but_not_one_after_the_last_patient()
     {
         // Ten of 1,000 patients die each day. The observation ends after 28 days.
         double[] days = [.. Enumerable.Range(0, 1000).Select(k => Math.Min(28, (k + 0.5) / 10))];
         var patients = new PatientTable(["age"], new double[1000], Outcomes.Survival(days, [.. days.Select(day => day < 28 ? 1.0 : 0)]));
         var baseline = BaselineOf([0], [patients], horizon: 28);
         Assert.That(1 - Math.Exp(-baseline.At(baseline.Horizon)), Is.EqualTo(0.28).Within(0.002));
-        Assert.That(BaselineOf([0], [patients], horizon: 365).Horizon, Is.EqualTo(30));
+        Assert.That(BaselineOf([0], [patients], horizon: 29).Horizon, Is.EqualTo(25));
+    }
+
+    [Test]
+    public void The_baseline_ends_where_only_a_few_patients_are_left()
+    {
+        double[] days = [.. Enumerable.Range(1, 195).Select(day => (double)day), 252, 290];
+        var patients = new PatientTable(["age"], new double[197], Outcomes.Survival(days, [.. days.Select(_ => 1.0)]));
+
+        var baseline = BaselineOf([0], [patients], horizon: 280, minimum: 5);
+
+        Assert.That((baseline.Horizon, baseline.Times[^1]), Is.EqualTo((180, 200)));
     }
 
     [Test]

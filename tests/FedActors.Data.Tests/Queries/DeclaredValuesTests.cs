@@ -41,6 +41,8 @@ public sealed class DeclaredValuesTests
     [TestCase("SELECT * FROM 'us.csv' WHERE seen > DATE '2018-01-15'", "dateformat")]
     [TestCase("SELECT month(b) AS m FROM 'us.csv' t(a, b)", "dateformat")]
     [TestCase("FROM 'us.csv' JOIN 'iso.csv' USING (seen)", "dateformat")]
+    [TestCase("SELECT month(try_cast(trim(seen) AS DATE)) AS m FROM read_csv('short.csv', all_varchar = true)",
+        "try_strptime(seen, '%d-%m-%y')")]
     public void A_date_whose_format_was_guessed_is_refused(string query, string advice)
     {
         var fault = Assert.Throws<FaultException>(() => _files.Read(query))!.Faults[0];
@@ -57,6 +59,8 @@ public sealed class DeclaredValuesTests
     [TestCase("SELECT month(visit.day) AS m FROM 'iso.json'")]
     [TestCase("SELECT month(strptime(seen, '%m/%d/%Y')) AS m FROM read_csv('us.csv', types = {'seen': 'VARCHAR'})")]
     [TestCase("SELECT id + 1 AS m, * FROM 'us.csv'")]
+    [TestCase("SELECT month(seen::DATE) AS m FROM read_csv('iso.csv', all_varchar = true)")]
+    [TestCase("SELECT month(strptime(seen, '%m/%d/%Y')::DATE) AS m FROM read_csv('us.csv', all_varchar = true)")]
     public void A_date_that_is_ISO_or_declared_or_unused_passes(string query) =>
         Assert.That(_files.Read(query).Columns[0].Number(0), Is.EqualTo(2));
 

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 
 namespace FedActors.Simulation.Tests.Checks;
@@ -32,6 +33,22 @@ public sealed class ConfounderTests
         Assert.That(said, Is.EqualTo(errors).Within(10).Percent);
         Assert.That(warning, Does.Contain("add strata(hospital) to job.formula"));
         Assert.That(ListWarnings(within), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_formula_without_an_intercept_is_checked_too() =>
+        Assert.That(ListWarnings(await _clinics.RunAsync(Fit("binomial", "died ~ 0 + stage + drug"))),
+            Has.One.Contains("'drug' by about"));
+
+    [Test]
+    public void A_job_ends_if_too_few_hospitals_have_patients_with_a_weight()
+    {
+        _clinics.Spoil("drug", 2, (_, _) => 0);
+
+        var end = Assert.ThrowsAsync<FaultException>(() => _clinics.RunAsync(
+            $"{Weighted}propensity {{ formula = \"drug ~ age + strata(hospital)\", estimand = overlap }}"))!;
+
+        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("in one arm"));
     }
 
     [Test]
@@ -80,6 +97,7 @@ public sealed class ConfounderTests
             $"{Weighted}propensity {{ formula = \"drug ~ age + strata(hospital)\", estimand = {estimand} }}");
 
         Assert.That(ListWarnings(result), Has.Exactly(warnings).Contains("all patients are in one arm"));
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(1 - warnings).StartsWith("FA-4116: Only 3 of 4"));
         Assert.That(result.Converged, Is.True);
     }
 

@@ -106,6 +106,39 @@ public sealed class HospitalDiffersTests
         Assert.That(ListFindings(await clinics.RunAsync(job)), Has.One.Contains($"one hospital, '{column}' lies far"));
     }
 
+    [TestCase(1, "'visits' has a heap")]
+    [TestCase(2, "'visits' has values that are frequent at some hospitals")]
+    public async Task Zeros_for_an_unmeasured_score_are_noticed(int hospitals, string says)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Set("visits", _ => Enumerable.Range(0, 10).Sum(_ => clinics.Draw(0)));
+        clinics.Spoil("visits", hospitals, (value, row) => row / 4 % 10 < 3 ? 0 : value);
+
+        Assert.That(ListFindings(await clinics.RunAsync(Everything)), Has.Some.Contains(says));
+    }
+
+    [Test]
+    public async Task Weeks_at_half_of_the_hospitals_are_noticed()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("days", 2, (value, _) => value * 7);
+
+        var result = await clinics.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ drug\"");
+
+        Assert.That(ListFindings(result), Has.One.Contains("'days' lies far"));
+    }
+
+    [Test]
+    public async Task No_officer_reads_the_value_of_the_only_patient_of_another_hospital()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Set("crp", row => MadeUpClinics.FindClinic(row) == 0 ? row % 50 : row == 1 ? 870 : double.NaN);
+
+        await clinics.RunAsync("analysis = describe, inputs = [age, crp]");
+
+        Assert.That(clinics.Dealt.Findings.Select(one => one.Finding.Details), Is.Not.Empty.And.None.Contains("870"));
+    }
+
     [Test]
     public async Task Hospitals_with_another_case_mix_give_no_finding()
     {
