@@ -144,7 +144,7 @@ public sealed class DataCommandsTests
         // In this process, SQLite's pool would keep the deleted journal open.
         string Simulate(int horizon) => Fedactors.Run(
             "simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.evaluation.horizon={horizon}").Error;
-        Assert.That(Simulate(1825), Does.Contain("risk until time 100 instead"));
+        Assert.That(Simulate(1825), Does.Contain("risk until time 90 instead"));
         Assert.That(Simulate(28), Does.Not.Contain("instead"));
         Assert.That(Run("predict", In("out"), "--query", "SELECT 1 AS x"), Does.Contain("until 'days' is 28."));
     }

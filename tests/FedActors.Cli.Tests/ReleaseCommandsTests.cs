@@ -26,7 +26,7 @@ public sealed class ReleaseCommandsTests : IDisposable
         for (var round = 1; round <= 20; round++)
             _record.Append(Vector("fit", round) with { Epsilon = 1.25, Noise = "patient-local" });
         _record.Append(Vector("table-1", 1));
-        _record.RecordDeletion("aspirin", Digest.Of([]), "=HYPERLINK(\"x\");+1", "@officer");
+        _record.RecordDeletion("aspirin", Digest.Of([]), "=HYPERLINK(\"x\");+A1", "@officer");
     }
 
     private string Config => Path.Combine(_folder, "node.conf");
@@ -67,7 +67,7 @@ public sealed class ReleaseCommandsTests : IDisposable
             "vector", "ada", "heparin", "fit", "1", "1", "ab12", "age, sex", "train", "secure", "patient-local", "8",
             "milan, paris", "1.25", "", "",
         ]));
-        Assert.That(rows[^1], Does.Contain("'@officer").And.Contain("'=HYPERLINK(\"x\"),+1"));
+        Assert.That(rows[^1], Does.Contain("'@officer").And.Contain("'=HYPERLINK(\"x\");'+A1"));
     }
 
     [Test]

@@ -57,9 +57,6 @@ internal sealed class HospitalBalance(double[] totals)
         result = result.Explain("The difference of the hospital is that of each hospital's share of treated patients.");
         if (hasStrata)
             result = result.Explain("In the propensity model, each hospital has a fixed intercept of its own.");
-        if (FindRemaining() is { } remaining)
-            result = result.Warn(FaultNumber.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
-                + $"{totals[HospitalsAt]} hospitals count in the estimates. {remaining.Causes}");
         if (hasStrata && totals[OneArmAt] > 0)
             return result.Warn(FaultNumber.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");

@@ -60,7 +60,7 @@ internal static partial class NumberChecks
             + "unit, correct them in the query.";
 
     // Compares each gap above the median with the range of all values below the gap. A long tail, or a short scale
-    // such as doses, has wide gaps too. So a gap must be wider there.
+    // such as doses, has wide gaps too, and so has a small sample. So a gap must be wider there.
     private static bool HasFarTop(List<double> sorted)
     {
         var different = 0;
@@ -74,7 +74,7 @@ internal static partial class NumberChecks
             var hasLongTail = sorted[k / 2] - sorted[0] < 0.45 * range;
             var widths = (isGroup, different >= Enough) switch
             {
-                (true, true) => 0.5,
+                (true, true) => Math.Max(0.5, 100.0 / k),
                 (true, false) when 4 * k > 3 * sorted.Count => 2,
                 (true, false) => 20,
                 _ when hasLongTail => 10,

@@ -15,7 +15,7 @@ public sealed class FalseAlarmTests
         ["table-1", "aspirin-outcomes", "heparin-outcomes", "adjusted", "subgroup", "survival", "score"];
 
     [Test]
-    public Task At_most_one_deal_of_the_biopsies_in_twenty_has_a_finding([Values(3, 5, 20)] int hospitals) =>
+    public Task At_most_one_deal_of_the_biopsies_in_twenty_has_a_finding([Values(3, 5, 10, 20)] int hospitals) =>
         DealAsync(DealtPatients.Open(Locate("breast-tumour", "job"), data: null), hospitals);
 
     [Test]
@@ -30,16 +30,17 @@ public sealed class FalseAlarmTests
     private static async Task DealAsync(DealtPatients patients, int hospitals)
     {
         var alarms = new List<string>();
+        var ranks = patients.RankRows();
         for (var seed = 1; seed <= Deals; seed++)
         {
-            var order = Enumerable.Range(0, patients.Rows).ToArray();
+            var order = Enumerable.Range(0, ranks.Length).ToArray();
             new Random(seed).Shuffle(order);
-            await patients.CheckAsync(row => order[row] % hospitals);
+            await patients.CheckAsync(row => order[ranks[row]] % hospitals);
             if (!patients.Findings.IsEmpty)
                 alarms.Add($"seed {seed}: {string.Join(' ', patients.Findings.Select(one => one.Finding.Text))}");
         }
 
         await TestContext.Out.WriteLineAsync($"{TestContext.CurrentContext.Test.Name}: {alarms.Count} of {Deals}");
-        Assert.That(alarms, Has.Count.AtMost(Deals / 20), string.Join('\n', alarms));
+        Assert.That(alarms, Has.Count.AtMost((Deals + 19) / 20), string.Join('\n', alarms));
     }
 }

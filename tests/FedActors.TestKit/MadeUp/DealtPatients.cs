@@ -13,8 +13,6 @@ namespace FedActors.TestKit;
 /// </summary>
 public sealed class DealtPatients(JobPlan job, Table table)
 {
-    public int Rows => table.Rows;
-
     /// <summary>What the last job has found at each hospital, by the hospital's number.</summary>
     public ConcurrentBag<(int Hospital, OwnFinding Finding)> Findings { get; } = [];
 
@@ -26,6 +24,14 @@ public sealed class DealtPatients(JobPlan job, Table table)
         var options = new SimulationOptions(jobFile, data, null, [.. overrides], Fresh: false);
         var opened = SimulatedJob.Open(options, isStatistics: true, CancellationToken.None);
         return new DealtPatients(opened.Plan, opened.Cohort.Table);
+    }
+
+    /// <summary>The place of each row among the sorted rows. A query returns its rows in any order.</summary>
+    public int[] RankRows()
+    {
+        var sorted = Enumerable.Range(0, table.Rows).OrderBy(
+            row => string.Join(',', table.Columns.Select(column => column.Text(row))), StringComparer.Ordinal);
+        return [.. sorted.Index().OrderBy(one => one.Item).Select(one => one.Index)];
     }
 
     /// <param name="hospitalOf">The hospital of a row, from 0.</param>

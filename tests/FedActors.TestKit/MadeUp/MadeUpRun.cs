@@ -68,18 +68,13 @@ internal static class MadeUpRun
 
     public static ImmutableArray<RoundLine> Rounds { get; } = [.. Enumerable.Range(1, 60).Select(Round)];
 
-    public static TrainedModel Model { get; } = new(
-        "breast-tumour",
+    public static TrainedModel Model { get; } = Seal(
         new Preparation(
             [.. Enumerable.Range(0, 30).Select(i =>
                 new InputPlan($"feature {i}") { Kind = ColumnKind.Number, Centre = i + 0.5, Scale = 2.5 })],
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })
             .In(new ModelPlan(ModelKind.LogisticRegression, [])),
-        GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]),
-        WeightsSha256)
-    {
-        Threshold = 0.45,
-    };
+        GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]));
 
     public static JobPlan Plan { get; } =
         JobFile.Of("job { name = breast-tumour, target = malignant }", "job.conf", []).Read([]);
@@ -87,7 +82,7 @@ internal static class MadeUpRun
     public static JobResult Result { get; } = TestModel() with
     {
         Hospitals = Hospitals,
-        ModelSha256 = $"{ModelHash.Of(Model.Model, Model.Weights.ParametersHash)}",
+        ModelSha256 = Model.Sha256,
         WeightsSha256 = WeightsSha256,
         SecureAggregation = Summary.SecureAggregation,
         Training = new TrainingSummary("fedavg", 60, 1, 1),
@@ -105,6 +100,9 @@ internal static class MadeUpRun
         };
         return new ModelView(Result, Model.Model with { Outcome = summary.Federated.Outcome }, story, simulation);
     }
+
+    private static TrainedModel Seal(ModelPlan model, GlobalModel weights) =>
+        new("breast-tumour", model, weights, $"{ModelHash.Of(model, weights.ParametersHash)}") { Threshold = 0.45 };
 
     private static JobResult TestModel()
     {
