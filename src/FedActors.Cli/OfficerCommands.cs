@@ -224,7 +224,11 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         Open(parsed.GetValue(_config)!, RequireText(parsed, _officer), seenKeys);
 
     private DataOfficer Open(string config, string officer, string? seenKeys = null) =>
-        new(NodeFile.Read(config), officer, terminal.Clock) { Log = text => terminal.Notes([text]), SeenKeys = seenKeys };
+        new(NodeFile.Read(config), officer, terminal.Clock)
+        {
+            Log = text => terminal.Notes([text]),
+            SeenKeys = seenKeys,
+        };
 
     private static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(

@@ -33,6 +33,8 @@ public sealed class MembersChangeTests
         // The node starts before the office has admitted it.
         var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
         Assert.That(Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome")).ExitCode, Is.Zero);
+        var policy = PolicyFile.Read(office.PathOf("rome", "policy.conf"));
+        Assert.That(policy.Updates!.AllowsTrainingWithoutNoise, Is.False, "a new hospital refuses such training");
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
         var rome = Node.RunAsync(plan, TimeProvider.System, HospitalTrainers.Kind, stop.Token);

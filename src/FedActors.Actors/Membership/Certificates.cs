@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
@@ -23,7 +24,7 @@ public static class Certificates
     /// <summary>
     /// A certificate is valid from this long before it was made. So a machine whose clock is behind accepts it at once.
     /// </summary>
-    public static readonly TimeSpan Slack = TimeSpan.FromHours(1);
+    public static readonly TimeSpan Slack = ClockWatch.Slack;
 
     private const string InvitationUnit = "OU=invitation";
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using FedActors.Actors.Membership;
 using FedActors.Actors.Storage;
 using FedActors.Core.Hospital;
 
@@ -13,6 +12,9 @@ namespace FedActors.Actors.Site;
 public sealed class ClockWatch(string data, TimeProvider clock)
 {
     private const string FileName = "clock.json";
+
+    /// <summary>Two clocks agree if they differ by less.</summary>
+    public static readonly TimeSpan Slack = TimeSpan.FromHours(1);
 
     private readonly Lock _gate = new();
     private ClockRecord _record = Read(data);
@@ -41,7 +43,7 @@ public sealed class ClockWatch(string data, TimeProvider clock)
         lock (_gate)
         {
             var before = _record;
-            _record = before.Compare(clock.GetUtcNow(), hub, Certificates.Slack);
+            _record = before.Compare(clock.GetUtcNow(), hub, Slack);
             if (_record.IsWrong == before.IsWrong && _record.Agreed.UtcDateTime.Date == before.Agreed.UtcDateTime.Date)
                 return;
         }

@@ -15,7 +15,8 @@ internal sealed class PatientSample
         var stride = 1 + used.Count / MostPatients;
         int[] places = [.. Enumerable.Range(0, used.Rows.Length).Where(i => used.Patients[i] % stride == 0)];
         Records = new Records(
-            used.Table, Array.ConvertAll(places, i => used.Rows[i]), [.. places.Select(i => used.Patients[i] / stride)]);
+            used.Table, Array.ConvertAll(places, i => used.Rows[i]),
+            [.. places.Select(i => used.Patients[i] / stride)]);
     }
 
     public Records Records { get; }

@@ -119,7 +119,8 @@ internal sealed class CountCohort : IAnalysis
             $"In '{grouping.Name}', fewer than {_job.MinimumCount} patients have "
                 + $"{string.Join(", or ", cells.Select(grouping.Describe))}.",
             $"job.{grouping.Key}",
-            "Select more patients, join the group with another, as in I(type %in% c('A', 'B')), or leave the term out.");
+            "Select more patients, join the group with another, as in I(type %in% c('A', 'B')), "
+                + "or leave the term out.");
 
     private string DescribeRemoval(CohortCounts counts)
     {

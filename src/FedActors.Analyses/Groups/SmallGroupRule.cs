@@ -139,7 +139,8 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         if (isSmall && job.Evaluation.Selects)
             _refusals.Add(Describe(
                 $"The job chooses its model by a test, but {Few} test patients have one of the outcomes.",
-                "job.evaluation.held-out", "Hold out more patients, or set evaluation.keep = last and patience = off."));
+                "job.evaluation.held-out",
+                "Hold out more patients, or set evaluation.keep = last and patience = off."));
         return isSmall;
     }
 

@@ -69,7 +69,7 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
             .Where(k => within.ReadCurvature(k, k) > LeastShare * pooled.ReadCurvature(k, k));
         var hessian = new Cholesky(within.ReadCurvature, varying, LeastShare);
         var step = hessian.Solve(within.Gradient);
-        // Firth's estimate is not at the minimum of the loss. So even the pooled sums have a step, which does not count.
+        // Firth's estimate is not at the minimum of the loss. So even the pooled sums have a step. It does not count.
         var pooledStep = method.Objective.Factorise(pooled, method.Objective.ListFree(fit.Search!.Aliased))
             .Solve(pooled.Gradient);
         foreach (var column in hessian.Kept.Where(estimates.Exists))

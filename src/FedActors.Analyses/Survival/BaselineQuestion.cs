@@ -119,8 +119,8 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     }
 
     /// <summary>The baseline over all hospitals.</summary>
-    /// <remarks>The horizon is <see cref="Wanted"/> if enough patients are observed until then, and else earlier. If the
-    /// job asks for none, it is a round number near the median time.</remarks>
+    /// <remarks>The horizon is <see cref="Wanted"/> if enough patients are observed until then, and else earlier.
+    /// If the job asks for none, it is a round number near the median time.</remarks>
     /// <param name="minimum">The baseline ends where fewer are observed.</param>
     public Baseline Read(ReadOnlySpan<double> sums, int minimum)
     {

@@ -105,7 +105,8 @@ internal static partial class NumberChecks
             below += values[k - 1].Value;
             var isGap = values[k].Key > Factor * values[k - 1].Key;
             var valuesOfLargerGroup = 2 * below > all ? k : values.Count - k;
-            if (isGap && Math.Min(below, all - below) >= Math.Max(Enough, all / 100) && valuesOfLargerGroup >= FewValues)
+            if (isGap && Math.Min(below, all - below) >= Math.Max(Enough, all / 100)
+                && valuesOfLargerGroup >= FewValues)
                 return true;
         }
         return false;

@@ -4,8 +4,8 @@ namespace FedActors.Core.Approvals;
 
 /// <summary>
 /// The rules for a job that its approved study has not planned. With noise, it runs within the study's budget. Without
-/// noise, it waits for the officer, unless the approval allows a number of such jobs. It always waits if it trains without
-/// noise, has arithmetic, or shows figures of single hospitals.
+/// noise, it waits for the officer, unless the approval allows a number of such jobs. It always waits if it trains
+/// without noise, has arithmetic, or shows figures of single hospitals.
 /// </summary>
 public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry entry)
 {

@@ -10,7 +10,6 @@ using FedActors.Core.Faults;
 using FedActors.Core.Rounds;
 using FedActors.Management;
 using FedActors.Monitoring;
-using FedActors.Officer;
 using FedActors.Roles;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,10 +1,11 @@
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
+using FedActors.Officer;
 using FedActors.Roles;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Officer;
+namespace FedActors.Hosting;
 
 /// <summary>
 /// Saves the node's running time, and deletes the snapshots of studies whose end is confirmed. It does so at the
