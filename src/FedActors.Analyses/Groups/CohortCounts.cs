@@ -93,7 +93,9 @@ internal sealed class CohortCounts(Selection selection, double[] numbers)
         var selected = candidates.Count + tests.Count;
         var withEvent = selection.Event is null ? 0 : CountWhere(used, selection.Event);
         var isExcluded = selected == 0 && patients.Excluded > 0;
-        var watched = selection.Watched.AsParallel().AsOrdered().Select(one => CountWatched(one, candidates, used));
+        var watched = new double[selection.Watched.Length][];
+        // PLINQ would wait for a free thread. In a simulation, a thousand hospitals are in the queue before it.
+        Parallel.For(0, watched.Length, k => watched[k] = CountWatched(selection.Watched[k], candidates, used));
         return
         [
             selected, patients.Excluded, candidates.Count, used.Count, used.Rows.Length, withEvent,
@@ -102,7 +104,7 @@ internal sealed class CohortCounts(Selection selection, double[] numbers)
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => CountWhere(used, rule.IsWrong)),
             .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
-            .. watched.ToList().SelectMany(counts => counts),
+            .. watched.SelectMany(counts => counts),
         ];
     }
 

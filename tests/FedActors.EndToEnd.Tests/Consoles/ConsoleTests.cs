@@ -133,11 +133,12 @@ public sealed class ConsoleTests : StudyFixture
         await StartAsync();
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            var rows = Enumerable.Range(0, 60).Select(nr => $"{nr},{(hospital == "paris" ? 7 : nr % 10)},{"ab"[nr % 2]}");
+            var rows = Enumerable.Range(1000, 60).Select(nr => $"{nr},{(hospital == "paris" ? 7 : nr % 10)},{"ab"[nr % 2]}");
             File.WriteAllLines(Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
         }
         Propose("table", "analysis = describe");
-        ApproveEverywhere();
+        foreach (var hospital in SmallFederation.Hospitals)
+            Decide(hospital, "approve trial --accept-difference");
 
         Research($"job run {In("table.conf")} --study trial --out {In("table")}");
 

@@ -50,9 +50,11 @@ public sealed class RehearseTests
     [Test]
     public void A_hospital_whose_patients_are_all_excluded_adds_zeros_and_they_are_counted()
     {
-        using var job = new MadeUpJob("""
+        // Three hospitals must remain.
+        const string Four = "if(hospital = 'berlin' AND age % 2 = 0, 'rome', hospital) AS hospital";
+        using var job = new MadeUpJob($$"""
             training { algorithm = newton, rounds = 10 }, evaluation.held-out = 0, inputs { age {}, sex {} }
-            where = "site != 'milan'", data.query = "SELECT *, hospital AS site FROM 'patients.csv'"
+            where = "site != 'milan'", data.query = "SELECT * REPLACE ({{Four}}), hospital AS site FROM 'patients.csv'"
             """);
 
         AssertSameResult(job.JobFile, job);
