@@ -86,20 +86,19 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         ExpectMsg<JobProtocol.JobFinished>();
         foreach (var hospital in Cohort)
         {
-            // The last round's receipt may still be on its way.
-            AwaitAssert(() => AssertRemembersTheOthers(hospital));
+            var heads = Cohort.Remove(hospital).Select(other => (other, Ledgers[other].Ledger.Head)).ToList();
+            // The last round's receipt may still be on its way. AwaitAssert would keep NUnit's first failure.
+            Assert.That(() => AskForOthers(hospital), Is.EquivalentTo(heads).After(60_000, 50));
             Agents[hospital].GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
             StartHospital(hospital);
-            AssertRemembersTheOthers(hospital);
+            Assert.That(AskForOthers(hospital), Is.EquivalentTo(heads));
         }
     }
 
-    private void AssertRemembersTheOthers(HospitalId hospital)
+    private List<(HospitalId, LedgerHead)> AskForOthers(HospitalId hospital)
     {
-        var others = Cohort.Remove(hospital);
-        Agents[hospital].Tell(new WitnessProtocol.LedgersAsked(others), TestActor);
-        Assert.That(ExpectMsg<WitnessProtocol.LedgersRemembered>().Heads.Select(head => (head.Hospital, head.Head)),
-            Is.EquivalentTo(others.Select(other => (other, Ledgers[other].Ledger.Head))));
+        Agents[hospital].Tell(new WitnessProtocol.LedgersAsked(Cohort.Remove(hospital)), TestActor);
+        return [.. ExpectMsg<WitnessProtocol.LedgersRemembered>().Heads.Select(head => (head.Hospital, head.Head))];
     }
 
     private static void AssertRefused(RoundRecord record)

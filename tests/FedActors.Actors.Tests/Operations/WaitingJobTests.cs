@@ -52,7 +52,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await SubmitAsync("exact", "secure-aggregation.enabled = off");
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
-        await AwaitAssertAsync(() => Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)")));
+        Assert.That(() => Jobs()[0].Job.Reason, Does.Contain("rome (away)").After(60_000, 50));
         await LookAsync();
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
 
