@@ -18,7 +18,7 @@ public sealed class RoundSupervisor : JournalingActor
     private RoundPhase _phase;                                                  // as last told to the metrics
     private DateTimeOffset _phaseBegan;
 
-    public RoundSupervisor(RoundId id, CohortPlan rules, HubServices hub)
+    public RoundSupervisor(RoundId id, CohortRules rules, HubServices hub)
         : this(new SupervisorMachine(id, rules, hub.ToContext()), hub) =>
         PersistenceId = SupervisorMachine.NameJournal(id);
 
@@ -31,7 +31,7 @@ public sealed class RoundSupervisor : JournalingActor
 
     public override string PersistenceId { get; } = "";
 
-    public static Props Props(RoundId id, CohortPlan rules, HubServices hub) =>
+    public static Props Props(RoundId id, CohortRules rules, HubServices hub) =>
         Akka.Actor.Props.Create<RoundSupervisor>(id, rules, hub);
 
     protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
@@ -43,10 +43,10 @@ public sealed class RoundSupervisor : JournalingActor
             case StartPlainAggregator start:
                 Host.Start(start.Child, PlainAggregator.Props(_hub, start.IsRobust));
                 break;
-            case StartSecureAggregator { MayBeRemote: true } start when _hub.Aggregator() is { } node:
+            case StartAggregator { MayBeRemote: true } start when _hub.Aggregator() is { } node:
                 Host.Start(start.Child, node.AggregatorOf(_hub, start.Task));
                 break;
-            case StartSecureAggregator start:
+            case StartAggregator start:
                 Host.Start(start.Child, SecureAggregator.Props(_hub)).Tell(start.Task);
                 break;
             default:

@@ -71,12 +71,12 @@ public sealed class TrainingWorker : ReceiveActor
     }
 
     /// <summary>Tells the hospital's own log how far a long training is.</summary>
-    private sealed class ProgressLog(ILoggingAdapter log, HospitalId hospital, RoundId id) : IProgress<TrainingProgress>
+    private sealed class ProgressLog(ILoggingAdapter log, HospitalId hospital, RoundId id) : IProgress<StepProgress>
     {
         private readonly long _start = Environment.TickCount64;
         private long _next = Environment.TickCount64 + (long)ProgressEvery.TotalMilliseconds;
 
-        public void Report(TrainingProgress value)
+        public void Report(StepProgress value)
         {
             var now = Environment.TickCount64;
             if (now < _next || value.Done == 0)

@@ -88,7 +88,7 @@ public static class AnalysisCatalog
     // This warning comes before all others.
     private static JobResult WarnOfRows(JobResult result)
     {
-        var warning = new JobResult.Warning(FaultNumber.ModelHoldsRows.Code(), $"{PolicyRules.RowsWarning} It was "
+        var warning = new JobResult.Warning(FaultNumber.ModelHoldsRows.Code(), $"{Disclosure.RowsWarning} It was "
             + "trained by gradient steps without noise. Give it only to people who may see the patients' data.");
         return result with { Warnings = result.Warnings.Insert(0, warning) };
     }

@@ -144,7 +144,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         var plan = new JobPlan(
             "warm-up", Seed: 1, roster.Length, new ModelPlan(ModelKind.LogisticRegression, patients.FeatureNames),
             new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-            new CohortPlan(roster.Length, 1, patience, [], 0, 1),
+            new CohortRules(roster.Length, 1, patience, [], 0, 1),
             new SecureAggregationPlan(Enabled: true, RingBits: 32, Range: 8, WeightCap: 4096, patience),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
         await using var federation = Start(

@@ -55,7 +55,7 @@ public static class NetworkPrediction
         var job = new JobPlan(
             model.Job, Seed: 1, Patients: 1, model.Model,
             new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 1e-4, BatchSize: 1, L2: 0),
-            new CohortPlan(1, 1, TimeSpan.FromDays(1), [], 0, 1),
+            new CohortRules(1, 1, TimeSpan.FromDays(1), [], 0, 1),
             new SecureAggregationPlan(false, RingBits: 64, Range: 8, WeightCap: 1, TimeSpan.FromMinutes(1)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
         var work = Directory.CreateTempSubdirectory("fedactors-predict-");

@@ -115,7 +115,7 @@ internal static class ConnectionBench
         var plan = new JobPlan(
             "crowd", Seed: 1, 2L * hospitals, new ModelPlan(ModelKind.LogisticRegression, table.FeatureNames),
             new TrainingPlan(Algorithm.FedAvg, rounds, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-            new CohortPlan(Math.Max(3, hospitals * 9 / 10), 1, TimeSpan.FromHours(1), [], 0, 1),
+            new CohortRules(Math.Max(3, hospitals * 9 / 10), 1, TimeSpan.FromHours(1), [], 0, 1),
             new SecureAggregationPlan(isSecure, RingBits: 32, Range: 8, WeightCap: 2, TimeSpan.FromHours(1)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auroc));
         var (hubMember, ids, files) = (federation.Open("hub"), federation.Hospitals, new HospitalFiles());

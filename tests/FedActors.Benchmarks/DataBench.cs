@@ -100,7 +100,7 @@ internal static class DataBench
     private static JobPlan PlanOf(Preparation preparation) => new(
         "data", Seed: 1, Patients: 0, preparation.In(new ModelPlan(ModelKind.LogisticRegression, [])),
         new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, RingBits: 64, Range: 8, WeightCap: 1, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
 }

@@ -21,7 +21,7 @@ internal static class RoundBench
         var plan = new JobPlan(
             "rounds", Seed: 1, 2L * hospitals, new ModelPlan(ModelKind.LogisticRegression, table.FeatureNames),
             new TrainingPlan(Algorithm.FedAvg, rounds, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-            new CohortPlan(isSecure ? Math.Max(3, hospitals / 2) : hospitals, 1, TimeSpan.FromMinutes(30), [], 0, 1),
+            new CohortRules(isSecure ? Math.Max(3, hospitals / 2) : hospitals, 1, TimeSpan.FromMinutes(30), [], 0, 1),
             new SecureAggregationPlan(isSecure, RingBits: 32, Range: 8, WeightCap: 2, TimeSpan.FromMinutes(10)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auroc));
         var folder = Directory.CreateTempSubdirectory("fedactors-bench-");

@@ -75,7 +75,7 @@ public static class TrainerBench
 
     private static JobPlan PlanOf(int parameters) => new(
         "bench", 1, 2, new ModelPlan(ModelKind.External, []) { Tensors = [$"w {parameters}"], Element = ElementType.Float32 },
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
         new EvaluationPlan(1, Metric.Auto));
 }

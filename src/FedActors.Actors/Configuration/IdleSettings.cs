@@ -32,7 +32,7 @@ public static class IdleSettings
             "secure-aggregation.ring-bits", "evaluation.every", "evaluation.metric", "evaluation.by-hospitals",
             "evaluation.keep", "evaluation.patience", "evaluation.horizon", "evaluation.held-out");
         // Only the keys of a program say something that a finished model does not know.
-        var modelKeys = PlanFields.Of(typeof(ModelPlan)).Select(field => $"model.{field.Key}").Append("model.start");
+        var modelKeys = SettingFields.Of(typeof(ModelPlan)).Select(field => $"model.{field.Key}").Append("model.start");
         var withoutModel = new Rule(true, reason, "set analysis = train",
             plan.HasOwnSettings ? [.. modelKeys.Except(["model.sha256"])] : ["model"]);
         var withoutProgram = new Rule(!plan.Model.IsUnknownProgram, reason, "set analysis = train",
@@ -99,7 +99,7 @@ public static class IdleSettings
 
     private static IEnumerable<Rule> ListForPrivacy(PrivacyPlan privacy)
     {
-        var keys = PlanFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}").Except(["privacy.mode"]);
+        var keys = SettingFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}").Except(["privacy.mode"]);
         yield return new Rule(privacy.Mode == PrivacyMode.Off, "mode = off adds no noise",
             "set privacy.mode, for example to patient-local", [.. keys]);
         yield return new Rule(!privacy.IsDistributed, "each hospital adds all the noise itself",

@@ -273,7 +273,7 @@ public sealed class JobFile
             Start = start,
             Model = model,
             Training = training,
-            Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
+            Cohort = ReadAll<CohortRules>(job.Section("cohort")),
             SecureAggregation = secure,
             Privacy = PrivacySection.Read(job.Section("privacy")),
             Evaluation = EvaluationSection.Read(job.Section("evaluation")),
@@ -297,7 +297,7 @@ public sealed class JobFile
         var plan = SettingReader.Read<JobPlan>(job) with
         {
             Dictionary = ReadDictionary(job, faults),
-            Cohort = ReadAll<CohortPlan>(job.Section("cohort")),
+            Cohort = ReadAll<CohortRules>(job.Section("cohort")),
             SecureAggregation = secure,
             Evaluation = EvaluationSection.Read(job.Section("evaluation")),
         };

@@ -14,8 +14,8 @@ internal static class SettingReader
     /// record declares; without one, the key is missing.</returns>
     public static T Read<T>(HoconReader reader, Func<T, SettingAttribute, bool>? isAsked = null) where T : notnull
     {
-        var fields = PlanFields.Of(typeof(T));
-        var record = (T)PlanFields.ConstructorOf(typeof(T)).Invoke(
+        var fields = SettingFields.Of(typeof(T));
+        var record = (T)SettingFields.ConstructorOf(typeof(T)).Invoke(
             [.. fields.Where(field => field.Parameter is not null).Select(Argument)]);
         foreach (var field in fields.Where(field => field.Parameter is null))
         {
@@ -24,7 +24,7 @@ internal static class SettingReader
         }
         return record;
 
-        object? Argument(PlanField field)
+        object? Argument(SettingField field)
         {
             if (field.Setting is null)
                 return null;
@@ -33,7 +33,7 @@ internal static class SettingReader
         }
     }
 
-    private static object? ValueOf(HoconReader reader, PlanField field)
+    private static object? ValueOf(HoconReader reader, SettingField field)
     {
         var (key, setting) = (field.Key, field.Setting!);
         var type = Nullable.GetUnderlyingType(field.Property.PropertyType);

@@ -98,7 +98,7 @@ internal static class CoreRecords
 
         Part<RoundId>("Job", "Round", "Attempt"),
         Plan<JobPlan>(), Plan<ModelPlan>(), Plan<TrainingPlan>(), Plan<ServerPlan>(), Plan<RobustPlan>(),
-        Plan<CohortPlan>(), Plan<SecureAggregationPlan>(), Plan<PrivacyPlan>(), Plan<EvaluationPlan>(),
+        Plan<CohortRules>(), Plan<SecureAggregationPlan>(), Plan<PrivacyPlan>(), Plan<EvaluationPlan>(),
         Plan<DeclaredColumn>(), Plan<Metric>(),
         Part<RoundSpec>(
             "Training", "Round", "Attempt", "Roster", "Model", "Task", "PreviousSum", "Cohort", "Ring", "Thresholds",
@@ -123,5 +123,5 @@ internal static class CoreRecords
             typeof(AggregationEvent.SurvivorSetFixed)),
     ];
 
-    private static Line Plan<T>() => Part<T>([.. PlanFields.Of(typeof(T)).Select(field => field.Property.Name)]);
+    private static Line Plan<T>() => Part<T>([.. SettingFields.Of(typeof(T)).Select(field => field.Property.Name)]);
 }

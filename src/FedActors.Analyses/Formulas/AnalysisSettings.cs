@@ -27,7 +27,7 @@ internal sealed class AnalysisSettings
         _dictionary = dictionary;
         if (values.Select(pair => pair.Key).Except(keys).FirstOrDefault() is not { } unknown)
             return;
-        var general = prefix.Length == 0 ? PlanFields.Of(typeof(JobPlan)).Select(field => field.Key) : [];
+        var general = prefix.Length == 0 ? SettingFields.Of(typeof(JobPlan)).Select(field => field.Key) : [];
         var nearest = NearestName.Of(unknown, keys.Concat(general));
         throw Refuse(FaultNumber.UnknownKey, unknown, $"'{unknown}' is not a key of this analysis.",
             nearest is null ? $"Its keys are: {string.Join(", ", keys)}." : $"Did you mean '{nearest}'?");

@@ -165,7 +165,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
             void OnStep()
             {
                 stop.ThrowIfCancellationRequested();
-                task.Progress?.Report(new TrainingProgress(steps++, job.Training.LocalSteps));
+                task.Progress?.Report(new StepProgress(steps++, job.Training.LocalSteps));
             }
         }
         finally

@@ -24,7 +24,6 @@ public sealed record DecodedSum(
     /// <summary>The weighted mean changes of the running statistics. Empty if the parties sent none.</summary>
     public ImmutableArray<double> Statistics { get; init; } = [];
 
-    /// <summary>The tensors that exceeded their range at some party, as indexes in <see cref="UpdateLayout.Shared"/>.
-    /// </summary>
+    /// <summary>The tensors that exceeded their range at some party, by their positions in the update.</summary>
     public ImmutableArray<int> TensorsBeyond { get; init; } = [];
 }

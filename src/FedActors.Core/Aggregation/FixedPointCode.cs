@@ -193,6 +193,16 @@ public sealed record FixedPointCode : UpdateCode
         return new TrainingWords(this).Read(ReadWords(words, TrainingAt, Words), decoded);
     }
 
+    /// <summary>The ring of a secure session that adds such vectors.</summary>
+    /// <param name="noiseTail">The room that one party's noise needs in a word.</param>
+    public RingSpec ToRing(double noiseTail) =>
+        new(RingBits, Words, ConstantOneAt, ScaleBits, Range, WeightCap, noiseTail)
+        {
+            FullWeight = FullWeight < WeightCap ? FullWeight : null,
+            Statistics = Statistics,
+            Tensors = Tensors,
+        };
+
     /// <summary>Whether length, constant, total weight and counts of parties fit a sum of this many updates.</summary>
     public bool IsSumOf(ReadOnlySpan<byte> sum, int parties)
     {

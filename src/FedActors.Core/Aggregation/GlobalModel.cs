@@ -36,7 +36,7 @@ public sealed class GlobalModel
 
     /// <summary>Creates a model from its parameters and state, and calculates its hashes.</summary>
     /// <param name="parameters">All finite.</param>
-    /// <param name="state">The strategy's state: momentum, second moments or a control variate. Empty for most
+    /// <param name="state">The strategy's state: momentum or second moments. Empty for most
     /// strategies.
     /// </param>
     public static GlobalModel Of(
@@ -105,12 +105,15 @@ public sealed class GlobalModel
             : throw new ArgumentException(
                 $"A model of {length} parameters cannot have {bytes.Length} bytes.", nameof(bytes));
 
-    /// <summary>The same bytes, read as a model of this layout. The hash covers only the bytes, so one hash can name
-    /// models of several layouts.</summary>
+    /// <summary>The same bytes, read as a model with so many parameters. The hash covers only the bytes, so one hash
+    /// can name models of several layouts.</summary>
     /// <inheritdoc cref="FromBytes" path="/exception"/>
-    public GlobalModel As(ModelLayout layout) => (layout.Length, layout.Element) == (_length, Element)
-        ? this
-        : Own(_content, Hash, layout.Length, layout.Element);
+    public GlobalModel As(int length, ElementType element)
+    {
+        if (length == _length && element == Element)
+            return this;
+        return Own(_content, Hash, length, element);
+    }
 
     private ReadOnlySpan<double> Numbers => Element == ElementType.Float64
         ? MemoryMarshal.Cast<byte, double>(_content)

@@ -8,7 +8,7 @@ namespace FedActors.Core.Aggregation;
 /// <summary>
 /// A sum of vectors mod 2^w. Addition is exact, so the result does not depend on the order in which updates arrive.
 /// </summary>
-public sealed class ModularSum : IUpdateSink
+public sealed class ModularSum
 {
     private readonly byte[] _words;
 
@@ -26,22 +26,6 @@ public sealed class ModularSum : IUpdateSink
 
     /// <summary>The sum so far, as little-endian words.</summary>
     public ReadOnlySpan<byte> Words => _words;
-
-    int IUpdateSink.UpdateBytes => _words.Length;
-
-    ImmutableArray<byte> IUpdateSink.Total => ImmutableCollectionsMarshal.AsImmutableArray(_words);
-
-    /// <summary>The code of unmasked updates. If set, an uploaded update must fit this code. Otherwise one hospital
-    /// could spoil the sum without being named.</summary>
-    public FixedPointCode? Code { get; init; }
-
-    string? IUpdateSink.Take(HospitalId hospital, ReadOnlySpan<byte> update)
-    {
-        if (Code?.IsSumOf(update, parties: 1) == false)
-            return $"{FaultNumber.SecaggBadUpload.Code()}: The update has an impossible weight, constant or count.";
-        Add(update);
-        return null;
-    }
 
     /// <summary>Adds a vector.</summary>
     /// <exception cref="ArgumentException">Its length differs from the sum's.</exception>

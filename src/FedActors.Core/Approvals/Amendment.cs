@@ -9,7 +9,7 @@ namespace FedActors.Core.Approvals;
 /// </summary>
 public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry entry)
 {
-    private readonly StudyJob _job = reader.ReadJob(study.Signed, entry.Signed.Text, entry.Name);
+    private readonly StudyJob _job = reader.ReadJob(study.Signed, entry.Signed.Job, entry.Name);
 
     /// <summary>Whether the job takes one of the approval's unplanned jobs when it begins.</summary>
     public bool UsesAllowance => entry.Decision is null && !_job.HasNoise;
@@ -17,7 +17,7 @@ public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry ent
     /// <summary>What no allowance covers in this job; null if there is nothing.</summary>
     public string? Concern => _job switch
     {
-        { Plan.TrainsWithoutNoise: true } => "trains a model without noise",
+        { Limits.CanHoldRows: true } => "trains a model without noise",
         { Limits.ShowsHospitals: true } => "shows figures of single hospitals",
         { Limits.HasArithmetic: true } => "computes with columns",
         _ => null,
@@ -41,7 +41,7 @@ public sealed class Amendment(StudyReader reader, StudyEntry study, JobEntry ent
     {
         get
         {
-            var planned = reader.ReadPlanned(study.Signed).Select(other => other.Cost);
+            var planned = reader.ReadPlanned(study.Signed).Known.Select(other => other.Cost);
             List<PrivacyBudget> costs = [.. planned, .. ListBegun().Select(other => other.Cost), _job.Cost];
             return entry.Begun is not null || StudyReader.CanPay(study.Plan, costs);
         }

@@ -30,6 +30,10 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>The warnings that the officer has accepted.</summary>
         public string Warnings { get; init; } = "";
 
+        /// <summary>The planned jobs that this node could not show the officer, by their names in the job files. If a
+        /// later version can read them, they count as not planned.</summary>
+        public ImmutableArray<string> UnknownJobs { get; init; } = [];
+
         /// <summary>Names the list of opt-outs that the snapshot follows; default if it was empty.</summary>
         public Digest OptOuts { get; init; }
 

@@ -31,7 +31,6 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     }
 
     /// <summary>The answer to an offer. It also checks that the hub has changed nothing.</summary>
-    /// <exception cref="System.Text.Json.JsonException">The offered plan is malformed.</exception>
     public Answer Judge(RoundProtocol.RoundOffered offer)
     {
         var job = book.FindJob(offer.Id.Job);
@@ -39,12 +38,12 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (job is null || answer.Verdict != Verdict.Approved)
             return answer;
         var study = book.GetStudy(job).Plan;
-        if (!Read(job).Explains(offer.Plan))
+        if (offer.Job.Identity != job.Signed.Job.Identity || !offer.Job.IsIntact)
             return Refuse(
-                job, FaultNumber.OfferNotSigned, $"The offered plan is not the job that {job.Signed.Author} signed.");
+                job, FaultNumber.OfferNotSigned, $"The offer is not the job that {job.Signed.Author} signed.");
         if (offer.Cohort.Except(study.Hospitals).Any())
             return Refuse(job, FaultNumber.OfferNotSigned, "The offer invites hospitals that are not in the study.");
-        if (job.Begun is { } begun && begun.Plan != offer.PlanHash)
+        if (job.Begun is { } begun && begun.Plan != offer.Job.Hash)
             return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with another plan. Give it another name.");
         if (answer.NeedsAll && !offer.Cohort.SequenceEqual(study.Hospitals))
             return Refuse(job, FaultNumber.SameHospitalsOnly,
@@ -74,10 +73,14 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     private Amendment? FindAmendment(JobEntry job)
     {
         var study = book.GetStudy(job);
-        return reader.IsPlanned(study.Signed, Read(job)) ? null : new Amendment(reader, study, job);
+        var read = Read(job);
+        var wasShown = study.Approval?.UnknownJobs.Contains(read.Job.ShortName) != true;
+        if (wasShown && reader.ReadPlanned(study.Signed).Contains(read))
+            return null;
+        return new Amendment(reader, study, job);
     }
 
-    private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Text, job.Name);
+    private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Job, job.Name);
 
     private static ImmutableArray<Digest> ListReaders(StudyEntry study)
     {
@@ -132,7 +135,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         {
             return JudgeNoise(job, study) ?? JudgeAmendment(job, study) ?? Approve(job);
         }
-        // A newer version may refuse a text that an older one has accepted.
+        // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
         {
             return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
@@ -168,7 +171,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     {
         if (site.WithoutNoise == WithoutNoise.Refuse)
             return Refuse(job, FaultNumber.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
-        if (site.Limits is { } limits && PolicyRules.CheckTraining(limits, Read(job).Plan).Refusal is { } refusal)
+        if (site.Limits is { } limits && PolicyRules.CheckRows(limits, Read(job).Limits).Refusal is { } refusal)
             return Refuse(job, refusal.Number, $"{refusal.What} {refusal.Fix}");
         return null;
     }
@@ -187,11 +190,9 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             $"The study has not planned this job{concern}, so it waits for the data officer.");
     }
 
-    // With plain sums, the hub sees each update anyway.
     private Answer Approve(JobEntry job) => new(job.Hash, Verdict.Approved)
     {
-        NeedsAll = site.WithoutNoise == WithoutNoise.SameHospitals
-            && Read(job) is { HasNoise: false, Plan.SecureAggregation.Enabled: true },
+        NeedsAll = site.WithoutNoise == WithoutNoise.SameHospitals && !Read(job).HasNoise,
     };
 
     private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>

@@ -10,8 +10,8 @@ using FedActors.Core.Studies;
 namespace FedActors.Core.Approvals;
 
 /// <summary>Reads studies and their jobs, and checks that they agree. The hub and each hospital make the same checks.
-/// Each text is read once. Thread-safe.</summary>
-public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
+/// Each job is read once. Thread-safe.</summary>
+public sealed class StudyReader(AnalysisFactory analyses)
 {
     /// <summary>The most characters in all texts of a study together. One message carries them.</summary>
     public const int LongestStudy = 1 << 20;
@@ -23,8 +23,8 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
     // Sums of decimal budgets are not exact in binary. The ledger enforces the policy's limit without this.
     private const double Rounding = 1 + 1e-12;
 
-    private readonly ConcurrentDictionary<(Digest Study, Digest Text), StudyJob> _jobs = new();
-    private readonly ConcurrentDictionary<Digest, ImmutableArray<StudyJob>> _planned = new();
+    private readonly ConcurrentDictionary<(Digest Study, Digest Job), StudyJob> _jobs = new();
+    private readonly ConcurrentDictionary<Digest, PlannedJobs> _planned = new();
 
     /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
     public static bool IsName(string name) =>
@@ -40,36 +40,52 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
 
     /// <summary>Reads a job, and checks that it stays within its study.</summary>
     /// <param name="where">The job's file, for faults.</param>
-    /// <exception cref="FaultException">The text has faults. FA-8105, FA-8109: the job exceeds the study.</exception>
-    public StudyJob ReadJob(SignedStudy study, string text, string where) =>
-        _jobs.GetOrAdd((study.Hash, Digest.Of(Encoding.UTF8.GetBytes(text))), _ => Parse(study.Plan, text, where));
+    /// <exception cref="FaultException">The job has faults. FA-8105, FA-8109: it exceeds the study.</exception>
+    public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
+    {
+        var all = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
+        return _jobs.GetOrAdd((study.Hash, all), _ => Read(study.Plan, job, where));
+    }
 
     /// <summary>Checks a study, and returns its planned jobs.</summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
-    public ImmutableArray<StudyJob> ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, _ => Check(study));
+    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, _ => Check(study));
 
-    /// <summary>
-    /// Whether the study has planned exactly this job. Comments and layout of the text do not matter.
-    /// </summary>
-    /// <inheritdoc cref="ReadPlanned" path="/exception"/>
-    public bool IsPlanned(SignedStudy study, StudyJob job) =>
-        ReadPlanned(study).Any(planned => PlanHash.Of(planned.Plan) == PlanHash.Of(job.Plan));
-
-    private ImmutableArray<StudyJob> Check(SignedStudy study)
+    private PlannedJobs Check(SignedStudy study)
     {
         if (FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
+
         var plan = study.Plan;
-        var jobs = plan.Jobs.Select((text, index) => ReadJob(study, text, $"study.jobs, job {index + 1}"))
-            .ToImmutableArray();
-        if (jobs.CountBy(job => job.Plan.ShortName).FirstOrDefault(name => name.Value > 1).Key is { } twice)
-            throw new FaultException(new Fault(FaultNumber.DuplicateName, $"Two planned jobs have the name '{twice}'.",
-                "study.jobs", "Give each job its own name."));
-        if (!CanPay(plan, [.. jobs.Select(job => job.Cost)]))
+        if (plan.Jobs.CountBy(job => job.Terms.Name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
+            throw new FaultException(new Fault(FaultNumber.DuplicateName,
+                $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
+                "Give each job its own name."));
+
+        var jobs = ReadEach(study);
+        if (!CanPay(plan, [.. jobs.Known.Select(job => job.Cost)]))
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyBudgetSpent,
                 $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
                 "Raise epsilon or delta of the study, or lower those of the jobs."));
         return jobs;
+    }
+
+    private PlannedJobs ReadEach(SignedStudy study)
+    {
+        var known = ImmutableArray.CreateBuilder<StudyJob>();
+        var unknown = ImmutableArray.CreateBuilder<UnknownJob>();
+        foreach (var (index, job) in study.Plan.Jobs.Index())
+        {
+            try
+            {
+                known.Add(ReadJob(study, job, $"study.jobs, job {index + 1}"));
+            }
+            catch (FaultException e) when (e.Faults[0].Number is FaultNumber.UnknownAnalysis or FaultNumber.UnknownKey)
+            {
+                unknown.Add(new UnknownJob(job.Terms.Name, e.Faults[0]));
+            }
+        }
+        return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
     }
 
     private static IEnumerable<Fault> FindFaults(SignedStudy study)
@@ -104,23 +120,57 @@ public sealed class StudyReader(JobReader read, AnalysisFactory analyses)
     private static Fault OutOfRange(string key, string fix) =>
         new(FaultNumber.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
 
-    private StudyJob Parse(StudyPlan study, string text, string where)
+    private StudyJob Read(StudyPlan study, CompiledJob compiled, string where)
     {
-        var job = StudyJob.Describe(read(text, where).Within(study.Name), analyses);
-        if (!HospitalId.IsPlain(job.Plan.Name))
-            throw new FaultException(new Fault(FaultNumber.ValueOutOfRange, $"'{job.Plan.Name}' is too long.",
-                $"{where}: job.name", "The names of study and job may have 63 characters together."));
-        if (job.Plan.Dataset != study.Dataset)
-            throw Exceed(
-                $"The job reads the dataset '{job.Plan.Dataset}', but its study has '{study.Dataset}'.", "dataset");
-        if (job.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
-            throw Exceed($"The job reads columns that its study does not list: {string.Join(", ", others)}.", "inputs");
-        if (job.HasNoise && study.Budget is null)
-            throw Exceed("The job has noise, but its study has no privacy budget.", "privacy");
-        return job;
+        if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
+            throw Exceed("The job was not made for this study.", where, "name");
 
-        FaultException Exceed(string what, string key) => new(ExitCode.Refused, new Fault(
-            FaultNumber.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
-            "Change the job, or propose a wider study under another name."));
+        var run = Open(compiled, where);
+        var dataset = run.Job.Settings.Dataset;
+        if (dataset != study.Dataset)
+            throw Exceed(
+                $"The job reads the dataset '{dataset}', but its study has '{study.Dataset}'.", where, "dataset");
+        if (run.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
+            throw Exceed(
+                $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
+        if (run.Job.HasNoise && study.Budget is null)
+            throw Exceed("The job has noise, but its study has no privacy budget.", where, "privacy");
+        return new StudyJob(run, run.Price());
     }
+
+    private AnalysisRun Open(CompiledJob job, string where)
+    {
+        try
+        {
+            return AnalysisRun.Open(job, analyses);
+        }
+        catch (FaultException e)
+        {
+            var placed = e.Faults.Select(fault => fault with { Where = $"{where}: {fault.Where}" });
+            throw new FaultException(e.ExitCode, placed);
+        }
+        // A stranger wrote the settings. They can cause any exception, and must not stop the node's other jobs.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                $"The job's settings do not fit together: {UnexpectedError.Locate(e)}.", where,
+                "Submit the job with the version of FedActors that this node has."));
+        }
+    }
+
+    private static FaultException Exceed(string what, string where, string key) => new(ExitCode.Refused, new Fault(
+        FaultNumber.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
+        "Change the job, or propose a wider study under another name."));
 }
+
+/// <summary>The jobs that a study has planned.</summary>
+/// <param name="Unknown">Those with an analysis or a setting that this node does not know. A hospital declines them,
+/// and serves the others.</param>
+public sealed record PlannedJobs(ImmutableArray<StudyJob> Known, ImmutableArray<UnknownJob> Unknown)
+{
+    /// <summary>Whether exactly this job is among the known ones. How long the hub waits does not matter.</summary>
+    public bool Contains(StudyJob job) => Known.Any(planned => planned.Run.Hash == job.Run.Hash);
+}
+
+/// <param name="Name">The name in the job file.</param>
+public sealed record UnknownJob(string Name, Fault Why);

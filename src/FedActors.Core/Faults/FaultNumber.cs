@@ -17,6 +17,7 @@ public enum FaultNumber
     NotAllowedTogether = 1008,
     DuplicateName = 1009,
     Usage = 1010,
+    UnknownAnalysis = 1011,
     MetricNotOfModel = 1040,
     OutcomeNotOfModel = 1041,
     NeedsSingleUpdates = 1050,

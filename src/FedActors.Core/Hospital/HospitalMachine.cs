@@ -94,10 +94,10 @@ public sealed class HospitalMachine : StateMachine
 
     /// <summary>The messages that an <see cref="UploadMasked"/> stands for. This reads the disk.</summary>
     public static IEnumerable<MaskedChunk> ReadMasked(UploadMasked upload, HospitalSite site) =>
-        site.Security!.Spool.Read(upload.Session, upload.FirstChunk * ChunkSize, ChunkSize, upload.MostChunks)
+        site.Security.Spool.Read(upload.Session, upload.FirstChunk * ChunkSize, ChunkSize, upload.MostChunks)
             .Select((piece, index) => new MaskedChunk(upload.Session, site.Hospital, upload.FirstChunk + index, piece));
 
-    private protected override void React(object input, Peer sender)
+    protected override void React(object input, Peer sender)
     {
         CheckApprovalsIfOutdated();
         switch (input)
@@ -180,7 +180,7 @@ public sealed class HospitalMachine : StateMachine
     {
         if (_site.Studies is null)
             return;
-        var roster = Site.Security!.Roster;
+        var roster = Site.Security.Roster;
         if (ReferenceEquals(roster, _judgedRoster) && Now.UtcDateTime.Date == _judgedDay)
             return;
         _judgedRoster = roster;
@@ -203,11 +203,11 @@ public sealed class HospitalMachine : StateMachine
         }
     }
 
-    /// <summary>Null in a simulation.</summary>
+    /// <summary>Null without <see cref="HospitalSite.Studies"/>.</summary>
     internal StudyJudge? CreateJudge() =>
         _site.Studies is { Reader: var reader } ? new StudyJudge(reader, _book, _site.Describe(Now)) : null;
 
-    /// <summary>The permit of a job that the judge has approved; null in a simulation.</summary>
+    /// <summary>The permit of a job that the judge has approved; null without a judge.</summary>
     internal Permit? FindPermit(string job) => CreateJudge()?.GrantPermit(_book.FindJob(job)!);
 
     private void AskInbox(StudyProtocol.IQuestion question, Peer hub)
@@ -222,8 +222,6 @@ public sealed class HospitalMachine : StateMachine
 
     private void OnRoundMessage(RoundProtocol.IRoundMessage message, Peer sender)
     {
-        if (message is RoundProtocol.RoundClosed { Ledgers.IsEmpty: false } closed)
-            Witness(closed);
         if (_jobs.TryGetValue(message.Id.Job, out var job))
             job.Receive(message, sender);
         else if (message is RoundProtocol.SignatureWanted wanted)
@@ -232,17 +230,9 @@ public sealed class HospitalMachine : StateMachine
             Effects.Send(sender, ResultWitness.DeclineUnknown(result, Id));
     }
 
-    private void Witness(RoundProtocol.RoundClosed closed)
-    {
-        if (Site.Security is { Roster: var roster } && Ledger.Witness.NewsIn(closed.Ledgers, roster) is [_, ..] news)
-            Record(new MaskingEvent.LedgersWitnessed(news));
-    }
-
     // The messages of a secure sum name their session, but not their job.
     private void OnSessionMessage(FromCoordinator message, Peer sender)
     {
-        if (_site.Security is null)
-            return;
         var session = message.Session;
         var job = _jobs.Values.FirstOrDefault(job => job.Owns(session, (message as RoundOpen)?.Spec));
         if (job is not null)
@@ -292,8 +282,7 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Signs a model that this hospital has computed itself. Otherwise answers without a signature.</summary>
     internal void SignModel(RoundProtocol.SignatureWanted wanted, Peer asker)
     {
-        if (_site.Security is not { Key: var key })
-            return;
+        var key = _site.Security.Key;
         var signature = Ledger.Models.Supports(wanted.Claim) ? key.Sign(wanted.Claim.Statement()) : default;
         Effects.Send(asker, new RoundProtocol.ModelSigned(wanted.Id, Id, wanted.Claim, signature));
     }
@@ -301,7 +290,7 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Tells the hub that this hospital cannot follow a session, so that nobody waits for it.</summary>
     internal void Withdraw(FromCoordinator message, AbortCode code, Peer aggregator)
     {
-        var security = Site.Security!;
+        var security = Site.Security;
         if (!security.Roster.Coordinator.Verifies(message.Statement(), message.Signature))
             return;
         Effects.Warn("{Hospital} cannot follow a session: {Code}", Id, code);
@@ -330,9 +319,9 @@ public sealed class HospitalMachine : StateMachine
     /// older ledger unnoticed.</summary>
     internal SignedLedgerHead? SignLedgerHead()
     {
-        if (_site.Privacy?.Ledger?.Ledger is not { } ledger || _site.Security is not { Key: var key })
+        if (_site.Privacy?.Ledger?.Ledger is not { } ledger)
             return null;
-        return SignedLedgerHead.By(key, Id, ledger.Scope, ledger.Head);
+        return SignedLedgerHead.By(_site.Security.Key, Id, ledger.Scope, ledger.Head);
     }
 
     /// <summary>Deletes a session's stored messages. No more requests for them will come.</summary>

@@ -13,21 +13,15 @@ namespace FedActors.Core.Hospital;
 /// <summary>A hospital's own patients, key and rules. They never leave the hospital.</summary>
 /// <param name="Hospital">The hospital's name.</param>
 /// <param name="Data">The patients. Nothing else reads them.</param>
-/// <param name="Security">The signing key and the rules for secure sums. Null if the hospital only takes part in plain
-/// sums.</param>
-/// <param name="Own">The hospital's own state for each job, by the plan's hash. Null if the hospital takes part in no
-/// job with such state.</param>
+/// <param name="Security">The signing key and the rules for secure sums.</param>
+/// <param name="Analyses">Builds the analysis of a job. The hospital answers only the questions that follow from it.
+/// </param>
 public sealed record HospitalSite(
-    HospitalId Hospital, IHospitalData Data, SiteSecurity? Security = null, ISpool? Own = null)
+    HospitalId Hospital, IHospitalData Data, SiteSecurity Security, AnalysisFactory Analyses)
 {
-    /// <summary>A hospital that only trains.</summary>
-    public HospitalSite(HospitalId hospital, ITrainer trainer, SiteSecurity? security = null, ISpool? own = null)
-        : this(hospital, new TrainerData(trainer), security, own)
-    {
-    }
-
-    /// <summary>Builds the analysis of a job. The hospital answers only the questions that follow from it.</summary>
-    public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
+    /// <summary>Takes each vector instead of the masks. Only a simulation can set it, because no message carries such a
+    /// vector. The hospital then neither folds sums nor signs results.</summary>
+    public IUnmaskedSums? Unmasked { get; init; }
 
     /// <summary>
     /// The data officer's rules and the privacy ledger. Null if the hospital takes part in no job with noise.
@@ -38,7 +32,8 @@ public sealed record HospitalSite(
     /// change.</summary>
     public Func<SitePrivacy>? ReadPrivacy { get; init; }
 
-    /// <summary>What the data officer has approved. Null in a simulation, which has no people to ask.</summary>
+    /// <summary>What the data officer has approved. Null only in a simulation that leaves out
+    /// signatures.</summary>
     public SiteStudies? Studies { get; init; }
 
     /// <summary>Whether jobs may start from the weights with this SHA-256. It may read large files.</summary>
@@ -49,7 +44,7 @@ public sealed record HospitalSite(
     /// </summary>
     public HospitalSite Renewed()
     {
-        if (Security?.Newest?.Invoke() is not { } roster || ReferenceEquals(roster, Security.Roster))
+        if (Security.Newest?.Invoke() is not { } roster || ReferenceEquals(roster, Security.Roster))
             return this;
         return this with { Security = Security with { Roster = roster } };
     }
@@ -57,16 +52,14 @@ public sealed record HospitalSite(
     /// <summary>This site under changed rules.</summary>
     public HospitalSite With(SitePrivacy privacy)
     {
-        if (Security is not { Policy: var masking })
-            return this with { Privacy = privacy };
-        masking = masking with { WithoutNoise = privacy.Policy.WithoutNoise };
+        var masking = Security.Policy with { WithoutNoise = privacy.Policy.WithoutNoise };
         return this with { Privacy = privacy, Security = Security with { Policy = masking } };
     }
 
     /// <summary>What <see cref="StudyJudge"/> must know, under the rules that this site has.</summary>
     public SiteFacts Describe(DateTimeOffset now)
     {
-        var security = Renewed().Security!;
+        var security = Renewed().Security;
         var facts = new SiteFacts(Hospital, security.Roster, security.Policy.WithoutNoise, now) { Limits = Updates };
         return Privacy is null ? facts : facts with
         {
@@ -116,14 +109,20 @@ public sealed record SitePrivacy(
     /// <see cref="Policy"/> is the last sound one.</summary>
     public Fault? PolicyFault { get; init; }
 
-    /// <summary>Whether a round with groups of patients takes a time that does not depend on them. A simulation has
-    /// nobody to hide it from.</summary>
-    public bool HidesTime { get; init; } = true;
-
     /// <summary>The parts that a round with noise needs. Null without a ledger.</summary>
-    public RoundPrivacy? ForRound(SitePublicKey? ownKey) => Ledger is null
-        ? null
-        : new RoundPrivacy(Ledger, Policy.Lifetime, Policy.NominalPatients, Random, Clock, HidesTime, ownKey);
+    public RoundPrivacy? ForRound(SitePublicKey ownKey)
+    {
+        if (Ledger is null)
+            return null;
+        return new RoundPrivacy(Ledger, Policy.Lifetime, new NoiseSource(Random, Policy.NominalPatients), Clock, ownKey);
+    }
+}
+
+/// <summary>Adds the vectors of simulated hospitals as they are. Thread-safe.</summary>
+public interface IUnmaskedSums
+{
+    /// <summary>Adds one hospital's vector to the sum of an attempt.</summary>
+    void Add(RoundId attempt, HospitalId hospital, int wordBits, ReadOnlySpan<byte> vector);
 }
 
 /// <summary>A hospital's settings for secure sums.</summary>
@@ -132,10 +131,9 @@ public sealed record SitePrivacy(
 /// <param name="Policy">The hospital's conditions for every round.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>
 /// <param name="Spool">Keeps masked vectors until the hub confirms them.</param>
-/// <param name="RequiresSecureSums">Whether the hospital declines every job with plain sums.</param>
 /// <param name="Agreements">Only for simulated hospitals: shares their key agreements.</param>
 public sealed record SiteSecurity(
-    SiteKey Key, Roster Roster, MaskingPolicy Policy, IRandomSource Random, ISpool Spool, bool RequiresSecureSums,
+    SiteKey Key, Roster Roster, MaskingPolicy Policy, IRandomSource Random, ISpool Spool,
     SharedAgreements? Agreements = null)
 {
     /// <summary>Returns the current roster. Null if the members never change.</summary>

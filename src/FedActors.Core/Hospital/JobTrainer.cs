@@ -13,7 +13,7 @@ using FedActors.Core.Studies;
 namespace FedActors.Core.Hospital;
 
 /// <summary>
-/// Opens a hospital's patients for one job, and runs each <see cref="HospitalRound"/>. This class reads data and
+/// Opens a hospital's patients for one job, and answers each <see cref="Step"/>. This class reads data and
 /// charges the ledger, so its host gives it a thread of its own, and one task at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
@@ -52,9 +52,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
     public sealed record Unfit(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
 
-    /// <summary>The hospital's own state of the round could not be written. No update may leave.</summary>
-    public sealed record StateNotKept(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
-
     /// <summary>The release record takes no entry. No update may leave.</summary>
     public sealed record NotRecorded(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
 
@@ -72,7 +69,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     public bool IsVerbose { get; init; }
 
     /// <summary>Returns the receiver of a round's progress; null if there is none.</summary>
-    public Func<RoundId, IProgress<TrainingProgress>?> Watch { get; init; } = _ => null;
+    public Func<RoundId, IProgress<StepProgress>?> Watch { get; init; } = _ => null;
 
     /// <summary>Checks the round, charges the ledger, makes the update and records it.</summary>
     public async ValueTask<Result> RunAsync(Train task)
@@ -89,20 +86,22 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         if (TryRecord(releases => releases.Check()) is { } unusable)
             return new NotRecorded(task.Offer, unusable);
         RoundPrivacy? privacy = null;
-        if (task.Round.Step.Plan.Privacy.Mode != PrivacyMode.Off)
+        if (task.Round.Step.Noise is not null)
         {
             var rules = ReadPrivacy();
-            privacy = rules?.ForRound(site.Security?.Key.Public);
+            privacy = rules?.ForRound(site.Security.Key.Public);
             if (privacy is null)
                 return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
             if (task.Permit is not null)
-                privacy = privacy with { JobDelta = task.Offer.Plan.Privacy.Delta };
+                privacy = privacy with { JobDelta = task.Round.Run.Job.Privacy.Delta };
         }
         if (task.Offer.AsksOnly)
             return CheckLedger(task, privacy);
         if (BeginJob(task) is { } objection)
             return new Unapproved(task.Offer, objection);
-        return await TrainAsync(task, readiness, privacy);
+        if (privacy is not null && Charge(task, privacy) is { } refusal)
+            return new Refused(task.Offer, refusal);
+        return await AnswerAsync(task, readiness, privacy?.Noise);
     }
 
     /// <summary>Frees the job's patients. The next task opens them again.</summary>
@@ -122,7 +121,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         if (site.Studies is not { } studies)
             return null;
         // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
-        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Offer.PlanHash)
+        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Offer.Job.Hash)
             return null;
         StudyProtocol.Answer? answer = null;
         try
@@ -134,7 +133,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
                 if (answer.Verdict != Verdict.Approved || book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
-                return judge.Begin(job, task.Offer.PlanHash) with { Snapshot = task.Permit!.Snapshot };
+                return judge.Begin(job, task.Offer.Job.Hash) with { Snapshot = task.Permit!.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }
@@ -148,7 +147,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     private Result CheckLedger(Train task, RoundPrivacy? privacy)
     {
         var refusal = privacy?.Compare(task.Offer, site.Hospital)
-            ?? privacy?.Try(HospitalRound.Price(task.Round.Restate(task.Offer)));
+            ?? privacy?.Try(task.Round.Price(task.Offer.Id));
         return refusal is null ? new Ready(task.Offer) : new Refused(task.Offer, refusal);
     }
 
@@ -158,18 +157,15 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         try
         {
             var snapshot = task.Permit?.Snapshot ?? default;
-            if (_job?.Hash != task.Offer.PlanHash || _job.Snapshot != snapshot)
+            if (_job?.Hash != task.Offer.Job.Hash || _job.Snapshot != snapshot)
             {
                 await CloseAsync();
                 _notes.Clear();
-                if (PlanRules.FaultOf(task.Offer.Plan) is { } faulty)
-                    return new Readiness(faulty, 1);
-                _job = new OpenJob(
-                    task.Offer.PlanHash, snapshot, await site.Data.OpenAsync(task.Offer.Plan, snapshot, default));
+                var data = await site.Data.OpenAsync(task.Round.Run, snapshot, default);
+                _job = new OpenJob(task.Offer.Job.Hash, snapshot, data);
             }
-            var readiness = task.Round.Step is SumStep sum
-                ? _job.Data.Check(sum.Question)
-                : await PrepareTrainerAsync(_job, task.Round.Step.Plan);
+
+            var readiness = await PrepareStepAsync(_job, task.Round.Step);
             foreach (var note in readiness.Notes.Where(_notes.Add))
                 Log(Severity.Warning, "{Hospital} should check its data: {Note}", site.Hospital, note);
             return readiness;
@@ -180,48 +176,47 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    // The ledger is charged for this plan. A trainer that is prepared for another one could reveal more.
-    private async ValueTask<Readiness> PrepareTrainerAsync(OpenJob job, JobPlan plan)
+    // All rounds of a training share one preparation. Data that are prepared for another model could reveal more.
+    private async ValueTask<Readiness> PrepareStepAsync(OpenJob job, Step step)
     {
-        if (job.Trainer is { } known && job.TrainedPlan == PlanHash.Of(plan))
-            return known;
-        if ((PlanRules.FaultOf(plan) ?? HospitalRound.Misfit(job.Data.Trainer, plan)) is { } misfit)
-            return new Readiness(misfit, 1);
-        var readiness = await job.Data.Trainer.PrepareAsync(plan, CancellationToken.None);
-        _job = job with { TrainedPlan = PlanHash.Of(plan), Trainer = readiness };
+        var model = step.Model?.Description;
+        if (model is not null && model == job.Model)
+            return job.Readiness!;
+
+        var readiness = await step.PrepareAsync(job.Data);
+        _job = job with { Model = model, Readiness = readiness };
         return readiness;
     }
 
-    private async ValueTask<Result> TrainAsync(Train task, Readiness readiness, RoundPrivacy? privacy)
+    // Each new attempt at a round is charged again.
+    private PrivacyRefusal? Charge(Train task, RoundPrivacy privacy)
+    {
+        if (privacy.Compare(task.Offer, site.Hospital) is { } disputed)
+            return disputed;
+
+        var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
+        if (decision is LedgerDecision.Refused refused)
+            return refused.Reason;
+        if (IsVerbose)
+            LogCharge(task.Offer, ((LedgerDecision.Accepted)decision).Next);
+        return null;
+    }
+
+    private async ValueTask<Result> AnswerAsync(Train task, Readiness readiness, NoiseSource? noise)
     {
         var id = task.Offer.Id;
-        var step = task.Round.Step;
-        var plan = step.Plan;
-        var training = step.Plan.Training;
-        if (training.Algorithm == Algorithm.Scaffold && task.Round.Model.StateLength != task.Round.Model.Length)
-            throw new InvalidOperationException("The offered model lacks SCAFFOLD's control variate.");
-        var (kept, own) = training.KeepsOwnState ? LoadOwnState(task) : (OwnState.Empty, []);
         var code = task.Round.Code;
-        UpdateBuffers.Settle(task.Round.Model.Bytes);                           // the last round's model and sum
-        var update = UpdateBuffers.Rent(HospitalRound.BytesOf(plan, code));
-        var offer = task.Round.Restate(task.Offer);
-        var round = new HospitalRound(
-            site.Hospital, _job!.Data.Trainer, offer, task.Round.Model, code, readiness.Patients, privacy, own)
+        var input = new StepInput(site.Hospital, _job!.Data, code, readiness.Patients)
         {
-            Charged = IsVerbose ? ledger => LogCharge(task.Offer, ledger) : null,
+            Noise = noise,
             Progress = Watch(id),
         };
+
+        UpdateBuffers.Settle(task.Round.State.Weights.Bytes);                   // the last round's model and sum
+        var update = UpdateBuffers.Rent(code.Bytes);
         try
         {
-            var outcome = step is SumStep sum
-                ? await new HospitalAnswer(round, _job.Data, sum.Question.For(site.Hospital))
-                    .MakeAsync(update, task.Stop)
-                : await round.MakeUpdateAsync(update, task.Stop);
-            if (outcome.Refusal is { } refusal)
-            {
-                UpdateBuffers.Return(update);
-                return new Refused(task.Offer, refusal);
-            }
+            var outcome = await task.Round.Step.AnswerAsync(input, update, task.Stop);
             if (outcome.HasFailed)
                 LogFailure(id, outcome.Cause);
             if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
@@ -231,11 +226,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         {
             UpdateBuffers.Return(update);
             return new Cancelled(task.Offer);
-        }
-        if (training.KeepsOwnState && SaveOwnState(task.Offer, kept.Trained(id.Round, own)) is { } failure)
-        {
-            UpdateBuffers.Return(update);
-            return new StateNotKept(task.Offer, failure);
         }
         return Release(task, update);
     }
@@ -251,7 +241,12 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             return new NotRecorded(task.Offer, fault);
         }
         UpdateBuffers.Settle(update.Length);
-        return new Trained(task.Offer, update);
+        if (site.Unmasked is not { } sums)
+            return new Trained(task.Offer, update);
+
+        sums.Add(task.Offer.Id, site.Hospital, task.Round.Code.RingBits, update);
+        UpdateBuffers.Return(update);
+        return new Trained(task.Offer, Update: []);
     }
 
     private Fault? TryRecord(Action<IReleaseRecord> use)
@@ -265,39 +260,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         catch (FaultException e)
         {
             return e.Faults[0];
-        }
-    }
-
-    // The hospital's own values as of the last round that counted, and the state that contains them.
-    private (OwnState Kept, double[] Own) LoadOwnState(Train task)
-    {
-        var plan = task.Round.Step.Plan.Training;
-        var layout = task.Round.Step.Plan.Model.Layout;
-        var stored = site.Own!.Read(task.Offer.PlanHash) is { } bytes
-            ? OwnState.FromBytes(bytes, plan.OwnLength(layout))
-            : OwnState.Empty;
-        var kept = (stored ?? OwnState.Empty).Settle(task.Offer.LastIncluded);
-        if (kept.Round != task.Offer.LastIncluded)
-            Log(Severity.Warning, "{Hospital} has lost its own state after round {Round}, and resets it",
-                site.Hospital, task.Offer.LastIncluded);
-        if (!kept.Kept.IsEmpty)
-            return (kept, [.. kept.Kept]);
-        var own = new double[plan.OwnLength(layout)];
-        if (plan.Algorithm != Algorithm.Scaffold)
-            LocalLayers.Read(UpdateLayout.For(task.Round.Step.Plan), task.Round.Model.ParameterBytes().Span, own);
-        return (kept, own);
-    }
-
-    private string? SaveOwnState(RoundProtocol.RoundOffered offer, OwnState state)
-    {
-        try
-        {
-            site.Own!.Write(offer.PlanHash, state.ToBytes());
-            return null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return e.Message;
         }
     }
 
@@ -338,7 +300,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             Log(Severity.Info, "The epsilon of job {Job} is {Caveat}", offer.Id.Job, DpEvent.DeclaredGaussian.Caveat);
     }
 
-    /// <param name="Trainer">The trainer's answer to <paramref name="TrainedPlan"/>; null before the training.</param>
+    /// <param name="Model">Describes the model that the data are prepared for; null if there is none.</param>
+    /// <param name="Readiness">What that preparation has found.</param>
     private sealed record OpenJob(
-        Digest Hash, Digest Snapshot, IJobData Data, Digest TrainedPlan = default, Readiness? Trainer = null);
+        Digest Hash, Digest Snapshot, IJobData Data, string? Model = null, Readiness? Readiness = null);
 }

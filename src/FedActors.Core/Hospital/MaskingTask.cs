@@ -40,7 +40,7 @@ public abstract record MaskingTask(string Job)
     }
 
     /// <param name="IsRight">The result of <see cref="AnalysisRun.IsStart"/>.</param>
-    /// <param name="IsAllowed">Whether the plan names start weights that the hospital allows.</param>
+    /// <param name="IsAllowed">Whether the job names start weights that the hospital allows.</param>
     public sealed record StartChecked(MaskingTask Task, bool IsRight, bool IsAllowed) : Outcome(Task);
 
     /// <summary>The task threw an exception.</summary>
@@ -91,7 +91,7 @@ public abstract record MaskingTask(string Job)
     {
         public override Outcome Run() => new StartChecked(this,
             IsRight: Models.Trusts(Claim) || Round.Run.IsStart(Round.State),
-            IsAllowed: Round.Run.Job.NameStart() is { } start && Allows(start));
+            IsAllowed: Round.Run.NameStart() is { } start && Allows(start));
     }
 
     /// <summary>Computes the next state from this round's state and its open sum.</summary>
@@ -99,8 +99,7 @@ public abstract record MaskingTask(string Job)
     public sealed record ComputeNext(
         RoundId Id, RoundTask Round, FoldInputs Fold, ImmutableArray<byte> Sum, ModelCache Models) : MaskingTask(Id.Job)
     {
-        /// <summary>The hospitals in the sum, if this hospital will sign the job's result. Empty in a simulation.
-        /// </summary>
+        /// <summary>The hospitals in the sum, if this hospital will sign the job's result. Else empty.</summary>
         public ImmutableArray<HospitalId> Included { get; init; } = [];
 
         public override Outcome Run()
@@ -115,7 +114,7 @@ public abstract record MaskingTask(string Job)
         {
             if (Models.FindNext(Fold) is not { } next || Round.Code.Decode(Sum.AsMemory(), Fold.Parties) is not { } sum)
                 return null;
-            return FollowedRound.Describe(Id, Round, Included, sum, next);
+            return new FollowedRound(Round.State.Hash, Round.Describe(Id, Included, sum, next), next);
         }
 
         private StateName? Compute()

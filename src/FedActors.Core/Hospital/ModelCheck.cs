@@ -44,7 +44,7 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
             AskOthers(request, claim);
         else
         {
-            // Signatures name the plan's start. They count only once the offered model is known to be that start.
+            // Signatures name the job's start. They count only once the offered model is known to be that start.
             Pending = request;
             _startCheck = new MaskingTask.CheckStart(job.Name, claim, request.Round, Cache, request.Site.AllowsStart);
             hospital.Compute(_startCheck);
@@ -61,13 +61,13 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     {
         if (Pending is not { Offer: var offer } request || _startCheck is not null || proven.Id != offer.Id)
             return;
-        var start = offer.Id.Round == 1 ? offer.Plan.NameStart() : null;
+        var start = offer.Id.Round == 1 ? request.Round.Run.NameStart() : null;
         var claim = start is null ? request.Claim : ModelClaim.OfStart(start.Value);
-        var signers = claim.SignersAmong(proven.Signatures, request.Site.Security!.Roster);
-        var needed = RoundCode.ChooseThresholds(offer.Plan, offer.Cohort.Length).Corrupt + 1;
+        var signers = claim.SignersAmong(proven.Signatures, request.Site.Security.Roster);
+        var needed = request.Round.Quorum.ChooseThresholds(offer.Cohort.Length).Corrupt + 1;
         if (signers >= needed)
             Trust(request);
-        else if (start is not null && offer.Plan.HasOwnSettings)
+        else if (start is not null && request.Round.Run.Model is { Rounds: 0 })
             Decline(request, $"This hospital does not know the model in job.model.from, whose SHA-256 is {start}. "
                 + "The hash covers the weights, the inputs and the target. Use an unchanged result. For a model "
                 + "from elsewhere, add the hash to the policy's allowed-starts.");
@@ -116,8 +116,8 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     {
         _startCheck = null;
         if (verdict is not { IsRight: true })
-            Decline(request, "The first model is not the one that the plan names.");
-        else if (request.Offer.Plan.NameStart() is { } named && !verdict.IsAllowed
+            Decline(request, "The first model is not the one that the job names.");
+        else if (request.Round.Run.NameStart() is { } named && !verdict.IsAllowed
             && !Chain.Supports(ModelClaim.OfStart(named)))
             AskOthers(request, ModelClaim.OfStart(named));
         else
@@ -132,10 +132,9 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         var (training, round) = (task.Fold.Before.Training, task.Id.Round + 1);
         if (computed?.Next is { } known)
         {
-            var step = task.Round.Step;
             var model = new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true);
-            if (step.Iteration > 0)
-                model = model with { Trained = ModelHash.Of(step.Plan.Model, known.Parameters) };
+            if (task.Round.Step.Model is { } trained)
+                model = model with { Trained = trained.Identify(known.Parameters) };
             hospital.Record(model);
             Cache.Trust(new ModelClaim(training, round, known.State));
         }

@@ -14,7 +14,7 @@ namespace FedActors.Core.Hospital;
 /// <summary>
 /// A hospital's part in one job. An offer passes three gates before any patient is read: the hospital's rules
 /// (<see cref="ParticipationState"/>), the chain of models (<see cref="ModelCheck"/>), and the budget of other jobs.
-/// Then the job's trainer makes the update. The update leaves in the clear, or through a <see cref="SecureUpload"/>.
+/// Then the job's trainer makes the update. The update leaves through a <see cref="SecureUpload"/>.
 /// </summary>
 internal sealed class Participation : IDisposable
 {
@@ -39,8 +39,6 @@ internal sealed class Participation : IDisposable
     private Request? _question;                                                 // asks only; the trainer checks it now
     private RoundProtocol.Declined? _declined;
     private CancellationTokenSource _training = new();
-    private byte[] _plain = [];                                                 // the encoded update of a plain sum
-    private Digest _plainHash;
 
     public Participation(HospitalMachine hospital, string name)
     {
@@ -71,7 +69,7 @@ internal sealed class Participation : IDisposable
             if (_state.Phase is ParticipationPhase.Idle or ParticipationPhase.Declined)
                 return silence > TimeSpan.Zero;
             // The hub may begin the deadline anew until it has passed once, and for the longest queue after that.
-            return (silence - RoundProtocol.LongestQueue) / 2 > _request!.Offer.Plan.Cohort.Deadline;
+            return (silence - RoundProtocol.LongestQueue) / 2 > _request!.Offer.Job.Terms.Cohort.Deadline;
         }
     }
 
@@ -152,8 +150,7 @@ internal sealed class Participation : IDisposable
             _hospital.Trainers.Add(request.ToTask(default), request.Sender);
             return;
         }
-        if (request.IsSecure)
-            _secure.Prepare(request);
+        _secure.Prepare(request);
         _state = _state.Begin(request.Offer.Id);
         _request = request;
         _declined = null;
@@ -184,11 +181,6 @@ internal sealed class Participation : IDisposable
                 break;
             case JobTrainer.Unfit unfit:
                 Decline(request, DropReason.Refused, $"{unfit.Fault}", unfit.Fault.Number);
-                break;
-            case JobTrainer.StateNotKept failed:
-                Effects.Error("{Hospital} cannot keep its state of {RoundId}: {Reason}",
-                    _hospital.Id, request.Offer.Id, failed.Reason);
-                Decline(request, DropReason.StateNotKept, "The hospital's own state of the round cannot be written.");
                 break;
             // The fault names a path. It stays in the hospital's log.
             case JobTrainer.NotRecorded { Fault: var fault }:
@@ -280,7 +272,7 @@ internal sealed class Participation : IDisposable
         var site = _hospital.Site;
         var facts = GatherFacts(offer, site);
         var answer = _state.Answer(offer, facts);
-        LogOffer(offer, answer);
+        LogOffer(offer, facts.Round?.Run, answer);
         if (answer is not OfferAnswer.NotInvited && IsLaterThanAllOffers(offer.Id))
             _newest = offer.Id;
         switch (answer)
@@ -312,9 +304,9 @@ internal sealed class Participation : IDisposable
     {
         var site = _hospital.Site;
         // A session keeps the rule about its hospitals that it has begun with.
-        var hasOtherRule = site.Security?.Policy.WithoutNoise != open.Site.Security?.Policy.WithoutNoise;
+        var hasOtherRule = site.Security.Policy.WithoutNoise != open.Site.Security.Policy.WithoutNoise;
         var answer = ParticipationState.Create(_hospital.Id).Answer(open.Offer, GatherFacts(open.Offer, site));
-        if (answer is not OfferAnswer.Decline && hasOtherRule && open is { IsSecure: true, HasNoise: false })
+        if (answer is not OfferAnswer.Decline && hasOtherRule && !open.HasNoise)
             return new OfferAnswer.Decline(DropReason.Withdrew, "Its policy has changed during the attempt.");
         return answer as OfferAnswer.Decline;
     }
@@ -322,8 +314,7 @@ internal sealed class Participation : IDisposable
     // If the update is on its way, withdraw from the sum. The hub then learns the reason with its next offer.
     private void Leave(Request open, OfferAnswer.Decline objection)
     {
-        var isOnItsWay = open.IsSecure ? _secure.Session is not null : _state.Phase == ParticipationPhase.Ready;
-        if (!isOnItsWay)
+        if (_secure.Session is null)
         {
             Decline(open.Offer, open.Sender, objection);
             return;
@@ -339,7 +330,7 @@ internal sealed class Participation : IDisposable
         EndAttempt();
         if (HasOtherMembers(request.Offer, request.Site))
             DeclineOtherMembers(request.Offer, request.Sender);
-        else if (request.IsSecure)
+        else if (request.Site.Unmasked is null)
             _models.Check(request);
         else
             Accept(request);
@@ -370,15 +361,12 @@ internal sealed class Participation : IDisposable
     // An offer contains no question. The hospital asks its own copy of the analysis.
     private HospitalFacts GatherFacts(RoundProtocol.RoundOffered offer, HospitalSite site)
     {
-        var facts = new HospitalFacts(
-            Round: null, CanMask: site.Security is not null, site.Security is { RequiresSecureSums: true },
-            site.Privacy?.Policy, CanKeep: site.Own is not null, PatientId: site.Privacy?.PatientId)
+        var facts = new HospitalFacts(Round: null, site.Privacy?.Policy, PatientId: site.Privacy?.PatientId)
         {
-            WithoutNoise = site.Security?.Policy.WithoutNoise ?? WithoutNoise.AnyHospitals,
+            WithoutNoise = site.Security.Policy.WithoutNoise,
             Updates = site.Updates,
+            Masked = _hospital.Ledger.LastOf(offer.Job.Hash),
         };
-        if (offer.Plan.SecureAggregation.Enabled)
-            facts = facts with { Masked = _hospital.Ledger.LastOf(RoundCode.NameTraining(offer.PlanHash)) };
         if (site.Privacy?.PolicyFault is not null)
             return facts with { Misfit = PolicyUnusable };
         try
@@ -391,23 +379,23 @@ internal sealed class Participation : IDisposable
         {
             return facts with { Misfit = e.Faults[0] };
         }
-        // Plan and state come from the hub and are not proven yet. They can cause any exception.
+        // Job and state come from the hub and are not proven yet. They can cause any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             var misfit = new Fault(FaultNumber.SecaggPlanMismatch, "The offered state does not fit the job.",
                 UnexpectedError.Locate(e), "Use the same version of FedActors at the hub and at the hospital.");
-            return facts with { Misfit = PlanRules.FaultOf(offer.Plan) ?? misfit };
+            return facts with { Misfit = misfit };
         }
     }
 
     // A new members file takes effect with the next attempt. A secure sum keeps the keys that it began with.
     private static bool HasOtherMembers(RoundProtocol.RoundOffered offer, HospitalSite site) =>
-        offer.Roster is { } roster && site.Security is { } security && security.Roster.HashKeys(offer.Cohort) != roster;
+        site.Unmasked is null && site.Security.Roster.HashKeys(offer.Cohort) != offer.Roster;
 
     private void DeclineOtherMembers(RoundProtocol.RoundOffered offer, Peer sender)
     {
         var detail = $"{FaultNumber.MembersDiffer.Code()}: This hospital has the members file of version "
-            + $"{_hospital.Site.Security!.Roster.Version}, and the hub opened the round with other keys.";
+            + $"{_hospital.Site.Security.Roster.Version}, and the hub opened the round with other keys.";
         Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, FaultNumber.MembersDiffer));
     }
 
@@ -415,7 +403,7 @@ internal sealed class Participation : IDisposable
     // hospitals, and neither could run.
     private bool TryReserve(Request request)
     {
-        var charge = HospitalRound.Price(request.Round.Restate(request.Offer));
+        var charge = request.Round.Price(request.Offer.Id);
         if (_hospital.IsReservedForOthers(charge))
         {
             Decline(request, DropReason.BudgetReserved, $"{FaultNumber.BudgetExhausted.Code()}: The rest of the "
@@ -431,70 +419,33 @@ internal sealed class Participation : IDisposable
         Effects.Info("{Hospital} trained {RoundId}", _hospital.Id, request.Offer.Id);
         _state = _state.Ready();
         _lastUpdate = request.Offer.Id;
-        Witness.RememberRelease(request);
         Reservation = null;
-        if (request.IsSecure)
-            _secure.Hold(update);
-        else
+        if (request.Site.Unmasked is null)
         {
-            _plain = update;
-            _plainHash = update.Length > RoundProtocol.ChunkBytes ? Digest.Of(update) : default;
+            Witness.RememberRelease(request);
+            _secure.Hold(update);
         }
         Announce(request);
     }
 
-    private void Announce(Request request)
-    {
-        if (request.IsSecure)
-            Effects.Send(request.Sender, new RoundProtocol.UpdateReady(request.Offer.Id, _hospital.Id));
-        else
-            UploadPlain(request.Sender, fromOffset: 0, credit: 1);
-    }
+    private void Announce(Request request) =>
+        Effects.Send(request.Sender, new RoundProtocol.UpdateReady(request.Offer.Id, _hospital.Id));
 
     private void Upload(RoundProtocol.UploadRequested request, Peer aggregator)
     {
         // A repeated message of an attempt that is over. Nobody waits for an answer.
         if (_request is not null && request.Id != _request.Offer.Id)
             return;
-        if (_request is null or { IsSecure: true })
-            _secure.Upload(request, aggregator);
-        else if (_state.Phase == ParticipationPhase.Ready)
-            UploadPlain(aggregator, request.FromOffset, request.Credit);
+        _secure.Upload(request, aggregator);
     }
 
-    private void UploadPlain(Peer aggregator, long fromOffset, int credit)
+    private void LogOffer(RoundProtocol.RoundOffered offer, AnalysisRun? run, OfferAnswer answer)
     {
-        var offset = (int)Math.Clamp(fromOffset, 0, _plain.Length);
-        for (var sent = 0; sent < credit && offset < _plain.Length; sent++)
-        {
-            var piece = _plain.AsMemory(offset, Math.Min(RoundProtocol.ChunkBytes, _plain.Length - offset));
-            // Connections repeat messages. A hospital with secure sums may reuse this memory for its next update: the
-            // message gets a copy. If all sums are plain, the message borrows the memory.
-            var bytes = _request!.Site.Security is null ? ByteString.Own(piece) : new ByteString(piece.Span);
-            var head = offset == 0 && _request.HasNoise ? _hospital.SignLedgerHead() : null;
-            Effects.Send(aggregator, new RoundProtocol.UpdateChunk(
-                _request.Offer.Id, _hospital.Id, offset, _plain.Length, _plainHash, bytes, head));
-            offset += piece.Length;
-        }
-    }
-
-    private void LogOffer(RoundProtocol.RoundOffered offer, OfferAnswer answer)
-    {
-        var plan = offer.Plan;
-        if (_logged.Add("offered"))
+        if (run is not null && _logged.Add("offered"))
             Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
-                Name, _hospital.Id, DescribeWork(plan), EnumText.Of(plan.Privacy.Mode));
+                Name, _hospital.Id, run.Limits.Method ?? run.Job.Settings.Analysis, EnumText.Of(run.Job.Privacy.Mode));
         if (answer is OfferAnswer.Train && !offer.AsksOnly && _logged.Add("accepted"))
             Effects.Info("{Hospital} takes part in job {Job}", _hospital.Id, Name);
-    }
-
-    private static string DescribeWork(JobPlan plan)
-    {
-        if (plan.IsSum)
-            return plan.HasOwnSettings ? PeerText.Safe(plan.Analysis) : "statistics";
-        var method = $"{EnumText.Of(plan.Model.Kind)} by {EnumText.Of(plan.Training.Algorithm)}";
-        var limit = plan.IsExactFit ? "at most " : "";
-        return $"{method}, {limit}{plan.Training.Rounds} rounds";
     }
 
     private void Decline(RoundProtocol.RoundOffered offer, Peer sender, OfferAnswer.Decline answer)
@@ -532,8 +483,6 @@ internal sealed class Participation : IDisposable
         }
         _models.Cancel();
         _secure.End();
-        UpdateBuffers.Return(_plain);
-        _plain = [];
         _question = null;
         Reservation = null;
         _state = _state.Close();

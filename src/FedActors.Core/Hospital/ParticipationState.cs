@@ -27,18 +27,14 @@ public enum ParticipationPhase
 /// because a refusal must not reveal them.
 /// </summary>
 /// <param name="Round">The round that the hospital has derived from the offer; null if it could not.</param>
-/// <param name="CanMask">Whether the hospital has a key and a roster.</param>
-/// <param name="RequiresSecureSums">The hospital's own rule: it sends no plain updates.</param>
 /// <param name="Policy">The data officer's rules. Null if there are none; the hospital then takes part in no job with
 /// noise.</param>
-/// <param name="CanKeep">Whether the hospital can store a state between rounds.</param>
 /// <param name="Misfit">Why no round follows from the offer; null if one does, or if the state did not arrive.</param>
 /// <param name="Masked">The last round and attempt of the job for which the hospital masked an update, from its
 /// journal.</param>
 /// <param name="PatientId">The column that says which patient a row belongs to; null if each row is a patient.</param>
 public readonly record struct HospitalFacts(
-    RoundTask? Round, bool CanMask, bool RequiresSecureSums, HospitalPolicy? Policy = null,
-    bool CanKeep = true, Fault? Misfit = null, string? PatientId = null,
+    RoundTask? Round, HospitalPolicy? Policy = null, Fault? Misfit = null, string? PatientId = null,
     (long Round, int Attempt) Masked = default)
 {
     /// <summary>For a hospital without a policy: which sums without noise it takes part in.</summary>
@@ -87,66 +83,57 @@ public readonly record struct ParticipationState
         }
         if (!HospitalSet.Holds(offer.Cohort, Hospital))
             return new OfferAnswer.NotInvited($"{offer.Id} does not invite {Hospital}.");
-        if (offer.PlanHash != PlanHash.Of(offer.Plan))
-            return Refuse(FaultNumber.SecaggPlanMismatch, "The plan does not match its hash.");
-        // Otherwise one plan could have two participations, and each could train on another model.
-        if (offer.Id.Job != offer.Plan.Name)
-            return Refuse(FaultNumber.SecaggPlanMismatch, "The round belongs to another job than the plan.");
-        var most = Math.Min((long)Submissions * offer.Plan.Cohort.Attempts, MostAttempts);
+        return RefuseOffer(offer) ?? RefuseRound(offer, facts) ?? (OfferAnswer)OfferAnswer.Train.Instance;
+    }
+
+    private static OfferAnswer.Decline? RefuseOffer(RoundProtocol.RoundOffered offer)
+    {
+        // Otherwise one job could have two participations, and each could train on another model.
+        var terms = offer.Job.Terms;
+        if (offer.Id.Job != terms.FullName)
+            return Refuse(FaultNumber.SecaggPlanMismatch, "The round belongs to another job than the offer names.");
+
+        var most = Math.Min((long)Submissions * terms.Cohort.Attempts, MostAttempts);
         if (offer.Id.Attempt > most)
             return Refuse(FaultNumber.TooManyAttempts,
                 $"This is attempt {offer.Id.Attempt} at the round. With cohort.attempts = "
-                    + $"{offer.Plan.Cohort.Attempts}, this hospital takes part in at most {most}.");
+                    + $"{terms.Cohort.Attempts}, this hospital takes part in at most {most}.");
+        return null;
+    }
+
+    private static OfferAnswer.Decline? RefuseRound(RoundProtocol.RoundOffered offer, HospitalFacts facts)
+    {
         if (facts.Unapproved is { } answer)
             return OfferAnswer.Decline.Unapproved(answer);
         if (facts.Misfit is { } misfit)
             return new OfferAnswer.Decline(DropReason.Refused, misfit.ToString(), misfit.Number);
         if (facts.Round is not { } round)
             return new OfferAnswer.Decline(DropReason.ModelUnavailable, $"The model {offer.Model} did not arrive.");
-        var plan = round.Step.Plan;
-        if (RefuseTable(round, facts) is { } tooLarge)
-            return new OfferAnswer.Decline(DropReason.PrivacyRefused, tooLarge.ToString(), tooLarge.Number);
-        if ((RefuseJob(offer, plan, facts) ?? RefusePlan(offer, plan, facts)) is { } refusal)
+
+        if (RefuseByPolicy(round, facts) is { } refusal)
             return new OfferAnswer.Decline(DropReason.PrivacyRefused, refusal.ToString(), refusal.Number);
         if (RefuseFewHospitals(round, facts) is { } tooFew)
             return Refuse(tooFew.Number, $"{tooFew.What} {tooFew.Fix}", DropReason.PrivacyRefused);
-        if (facts.RequiresSecureSums && !offer.Plan.SecureAggregation.Enabled)
-            return Refuse(FaultNumber.SecureSumsRequired,
-                "The job asks for plain sums, and this hospital sends none (job.secure-aggregation.enabled, "
-                    + "node.hospital.secure-sums-only).");
-        if (offer.Plan.SecureAggregation.Enabled && !facts.CanMask)
-            return Refuse(FaultNumber.HospitalUnfit,
-                "The job asks for secure sums, and this hospital has no key for them "
-                    + "(job.secure-aggregation.enabled).");
-        var invited = offer.Cohort.Length;
-        var least = RoundCode.LeastCohort(plan, offer.Cohort.Length);
-        if (offer.Plan.SecureAggregation.Enabled && invited < least)
+
+        var invited = round.Cohort.Length;
+        var least = round.Quorum.CountLeast(invited);
+        if (invited < least)
             return Refuse(FaultNumber.SecaggWeakParameters,
                 $"{invited} hospitals are invited, and a secure sum of this job needs {least}.");
-        if (offer.Plan.Training.KeepsOwnState && !facts.CanKeep)
-            return Refuse(FaultNumber.HospitalUnfit,
-                "The job asks this hospital to keep a state, and it has no place for one "
-                    + "(job.training.algorithm, job.training.local-layers).");
-        if (facts.Policy is { } policy && PolicyRules.CheckWeight(policy, plan).Refusal is not null)
+
+        var cap = round.Step.WeightCap;
+        if (facts.Policy is { } policy && PolicyRules.CheckWeight(policy, cap).Refusal is not null)
             return Refuse(FaultNumber.ValueOutOfRange,
-                "Its nominal-patients are more than "
-                    + $"job.secure-aggregation.weight-cap = {plan.SecureAggregation.WeightCap} allows.",
+                $"Its nominal-patients are more than job.secure-aggregation.weight-cap = {cap} allows.",
                 DropReason.WeightAboveCap);
-        return round.Model.IsBounded
-            ? OfferAnswer.Train.Instance
-            : Refuse(FaultNumber.ModelOutOfBounds,
-                $"The offered model has weights beyond {ModelBound.Weight:0}, or weights that are not finite.");
+        if (round.Step.FindFault() is { } fault)
+            return Refuse(fault.Number, fault.What);
+        return null;
     }
 
     private static OfferAnswer.Decline Refuse(
         FaultNumber number, string what, DropReason reason = DropReason.Refused) =>
         new(reason, $"{number.Code()}: {what}", number);
-
-    private static PrivacyRefusal? RefuseTable(RoundTask round, HospitalFacts facts)
-    {
-        var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
-        return limits is null ? null : PolicyRules.CheckSize(limits, round.Run.Limits).Refusal;
-    }
 
     // The count is a total, so this refusal reveals nothing about this hospital. A simulation has no limits.
     private static Fault? RefuseFewHospitals(RoundTask round, HospitalFacts facts)
@@ -157,43 +144,18 @@ public readonly record struct ParticipationState
         return round.State.Find<RemainingHospitals>()?.Check(minimum);
     }
 
-    // The rules about the whole job. Its steps share one budget, and each serves the algorithm that the job names.
-    private static PrivacyRefusal? RefuseJob(RoundProtocol.RoundOffered offer, JobPlan step, HospitalFacts facts)
+    private static PrivacyRefusal? RefuseByPolicy(RoundTask round, HospitalFacts facts)
     {
-        var job = offer.Plan;
-        if (ReferenceEquals(job, step))
-            return null;
-        if (job.Privacy.Mode != PrivacyMode.Off)
-            return RefusePlan(offer, job, facts);
-        // An exact fit has only sums, but the limits on rounds and weights apply to it too.
-        if (job.IsExactFit)
-            return RefusePlan(offer, step with { Training = job.Training }, facts);
         var limits = facts.Policy is null ? facts.Updates : facts.Policy.Updates;
-        if (limits is null)
-            return null;
-        return PolicyRules.CheckTraining(limits, job).Refusal ?? PolicyRules.CheckAlgorithm(limits, job).Refusal;
-    }
+        if (PolicyRules.Refuse(round, facts.Policy, limits) is { } refusal)
+            return refusal;
 
-    // The first rule that the plan breaks. Without a policy, nobody has agreed to the cost of a job with noise. Limits
-    // on the plan's size come first, because the other rules compute with them.
-    private static PrivacyRefusal? RefusePlan(RoundProtocol.RoundOffered offer, JobPlan plan, HospitalFacts facts)
-    {
-        var cohort = offer.Cohort.Length;
-        var isPrivate = plan.Privacy.Mode != PrivacyMode.Off;
-        if ((facts.Policy is null ? facts.Updates : facts.Policy.Updates) is { } limits
-            && PolicyRules.Check(limits, plan).FirstOrDefault(verdict => verdict.Refusal is not null) is { } broken)
-            return broken.Refusal;
-        if (facts.Policy is not { } policy)
-            return isPrivate ? new PrivacyRefusal.PolicyMissing()
-                : facts.WithoutNoise == WithoutNoise.Refuse ? new PrivacyRefusal.NoiseMissing()
-                : PolicyRules.Check(facts.WithoutNoise, plan).Refusal;
-        if (isPrivate && plan.Privacy.PatientId is { } asked && asked != facts.PatientId)
+        var job = round.Run.Job;
+        if (!job.HasNoise && facts is { Policy: null, WithoutNoise: WithoutNoise.Refuse })
+            return new PrivacyRefusal.NoiseMissing();
+        if (job.HasNoise && job.Privacy.PatientId is { } asked && asked != facts.PatientId)
             return new PrivacyRefusal.UnitMismatch(asked, facts.PatientId);
-        // An honest hub never offers such a plan. Its noise may not protect anyone, even if the policy allows it.
-        if (JobPrivacy.Faults(plan, cohort, "offer").FirstOrDefault() is { } fault)
-            return new PrivacyRefusal.PlanFaulty(fault);
-        return PolicyRules.Check(policy, plan, isPrivate ? JobPrivacy.Terms(plan, cohort) : null, cohort)
-            .Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
+        return null;
     }
 
     /// <summary>Training for the round has begun.</summary>

@@ -40,11 +40,8 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <summary>The columns that the job reads.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
 
-    /// <inheritdoc cref="Studies.Step.Name"/>
+    /// <inheritdoc cref="Core.Steps.Step.Name"/>
     public string? Step { get; init; }
-
-    /// <summary>Whether the vector was masked. The hub can read a vector that was not.</summary>
-    public bool? Secure { get; init; }
 
     /// <summary>The job's privacy mode; <c>off</c> without noise.</summary>
     public string? Noise { get; init; }
@@ -68,20 +65,20 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     public static ReleaseEntry DescribeVector(HospitalId hospital, JobTrainer.Train task, long bytes)
     {
         var offer = task.Offer;
+        var run = task.Round.Run;
         var entry = Begin(ReleaseKind.Vector, offer.Id.Job, task.Permit) with
         {
             Round = offer.Id.Round,
             Attempt = offer.Id.Attempt,
-            Columns = task.Round.Run.Limits.Columns,
+            Columns = run.Limits.Columns,
             Step = task.Round.Step.Name,
-            Secure = offer.Plan.SecureAggregation.Enabled,
-            Noise = Faults.EnumText.Of(offer.Plan.Privacy.Mode),
+            Noise = EnumText.Of(run.Job.Privacy.Mode),
             Bytes = bytes,
             Partners = [.. offer.Cohort.Where(other => other != hospital).Select(other => $"{other}")],
         };
-        if (offer.Plan.Privacy.Mode == PrivacyMode.Off)
+        if (!run.Job.HasNoise)
             return entry;
-        var cost = JobPrivacy.AddUpCost(offer.Plan, JobPrivacy.Terms(offer.Plan, offer.Cohort.Length));
+        var cost = run.Price(offer.Cohort.Length);
         var epsilon = double.Parse(NumberText.Above(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
         return entry with { Epsilon = epsilon, Delta = cost.Delta };
     }

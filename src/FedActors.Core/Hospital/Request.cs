@@ -11,16 +11,14 @@ namespace FedActors.Core.Hospital;
 /// <param name="Site">With the list of members that counts for this attempt.</param>
 internal sealed record Request(RoundProtocol.RoundOffered Offer, RoundTask Round, Peer Sender, HospitalSite Site)
 {
-    /// <summary>Null in a simulation, which has no studies.</summary>
+    /// <summary>Null if the hospital has no <see cref="HospitalSite.Studies"/>.</summary>
     public Permit? Permit { get; init; }
 
     /// <summary>Names the offered state for its round.</summary>
     public ModelClaim Claim => field ??=
-        new ModelClaim(RoundCode.NameTraining(Offer.PlanHash), Offer.Id.Round, State.Name(Offer.Findings, Offer.Model));
+        new ModelClaim(Offer.Job.Hash, Offer.Id.Round, State.Name(Offer.Findings, Offer.Model));
 
-    public bool IsSecure => Offer.Plan.SecureAggregation.Enabled;
-
-    public bool HasNoise => Offer.Plan.Privacy.Mode != Jobs.PrivacyMode.Off;
+    public bool HasNoise => Round.Step.Noise is not null;
 
     public JobTrainer.Train ToTask(CancellationToken stop) => new(Offer, Round, stop) { Permit = Permit };
 }

@@ -37,7 +37,7 @@ internal sealed class ResultWitness(HospitalMachine hospital)
     /// <summary>An update for this request is about to leave.</summary>
     public void RememberRelease(Request request)
     {
-        if (_contribution?.Plan != request.Offer.PlanHash)
+        if (_contribution?.Plan != request.Offer.Job.Hash)
         {
             _followed.Clear();
             _continued.Clear();
@@ -45,7 +45,7 @@ internal sealed class ResultWitness(HospitalMachine hospital)
             _newest = null;
         }
         _contribution = request.Permit is { } permit
-            ? new Contribution(request.Offer.PlanHash, request.Round.Run, permit)
+            ? new Contribution(request.Offer.Job.Hash, request.Round.Run, permit)
             : null;
     }
 
@@ -61,7 +61,7 @@ internal sealed class ResultWitness(HospitalMachine hospital)
 
     public void Answer(SigningProtocol.ResultOffered offer, Peer asker)
     {
-        if (_contribution is not { } part || hospital.Site.Security is null)
+        if (_contribution is not { } part)
             hospital.Effects.Send(asker, DeclineUnknown(offer, hospital.Id));
         else if (_answers.TryGetValue(Name(offer), out var known))
             hospital.Effects.Send(asker, Wrap(offer, known));
@@ -141,3 +141,8 @@ internal sealed class ResultWitness(HospitalMachine hospital)
     /// <summary>The job for which the hospital has released an update.</summary>
     private sealed record Contribution(Digest Plan, AnalysisRun Run, Permit Permit);
 }
+
+/// <summary>A round whose open sum a hospital has folded itself.</summary>
+/// <param name="Before">The hash of the state that the round started from.</param>
+/// <param name="Record">The hospital's own record of the round, without what no result shows.</param>
+public sealed record FollowedRound(Digest Before, RoundRecord Record, State Next);

@@ -41,8 +41,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
     public void Prepare(Request request)
     {
         // The hub's receipt for the last attempt may arrive later, or never.
-        var task = PlanHash.Of(request.Round.Step.Plan);
-        foreach (var session in hospital.Ledger.SessionsBefore(request.Offer.Id, task).ToArray())
+        foreach (var session in hospital.Ledger.SessionsBefore(request.Offer.Id, request.Offer.Job.Hash).ToArray())
             hospital.Forget(session);
         _request = request;
         // Other hospitals show their ledgers after this moment. A head from another job's later session would make
@@ -77,7 +76,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
                 Send(masking.Receive(roster));
                 break;
             case Inbox inbox when masking.Phase == MaskingPhase.Shared:
-                HandOver(new MaskingTask.Seal(job.Name, masking, _update, inbox, _request!.Site.Security!.Spool));
+                HandOver(new MaskingTask.Seal(job.Name, masking, _update, inbox, _request!.Site.Security.Spool));
                 break;
             case Inbox inbox:
                 Send(masking.Receive(inbox, []));
@@ -132,10 +131,10 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
     /// <summary>Leaves the open session, so that the hub does not wait for this hospital.</summary>
     public void Withdraw()
     {
-        if (Session is not { } session || hospital.Site.Security is not { Key: var key })
+        if (Session is not { } session)
             return;
         var withdrawal = new Withdrawal(session, hospital.Id, AbortCode.SecretsLost, hospital.Id, Digest.Of([]));
-        hospital.Effects.Send(_aggregator, withdrawal.SignedBy(key));
+        hospital.Effects.Send(_aggregator, withdrawal.SignedBy(hospital.Site.Security.Key));
     }
 
     public void ForgetCurrent()
@@ -179,7 +178,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
         // A repeated message of another session. The open session continues: its secrets exist only once.
         if (message is not RoundOpen && _masking is { Phase: not MaskingPhase.Ended })
             return false;
-        var security = (_request?.Site ?? hospital.Site).Security!;
+        var security = (_request?.Site ?? hospital.Site).Security;
         var masking = HospitalMasking.Recover(
             hospital.Id, security.Key, security.Roster, security.Policy, hospital.Ledger, message.Session);
         if (FindObstacle(message, isJournaled: masking is not null) is { } obstacle)
@@ -210,9 +209,9 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
     private bool IsWhatWasOffered(RoundSpec spec)
     {
         var (offer, round, _, site) = _request!;
-        var expected = RoundCode.PlanSession(
-            round.Step.Plan, offer.Id, offer.PlanHash, round.State.Hash, spec.PreviousSum,
-            offer.Cohort, site.Security!.Roster.HashKeys(offer.Cohort), round.Code);
+        var keys = site.Security.Roster.HashKeys(offer.Cohort);
+        var expected = round.Shape.PlanSession(
+            offer.Job, offer.Id, round.State.Hash, spec.PreviousSum, offer.Cohort, keys);
         return expected.SessionId() == spec.SessionId();
     }
 
@@ -225,7 +224,7 @@ internal sealed class SecureUpload(HospitalMachine hospital, Participation job)
         if (masking.Phase == MaskingPhase.Idle)
             _advertisedHead = head?.Head;
         Digest? previousSum = isAfterLastSum ? LastSum!.Hash : null;
-        var view = new LocalView(round.State.Hash, PlanHash.Of(round.Step.Plan), previousSum, head);
+        var view = new LocalView(round.State.Hash, round.Run.Job.Terms.Settings, previousSum, head);
         Send(masking.Receive(open, view));
     }
 

@@ -8,7 +8,6 @@ namespace FedActors.Core.Hospital;
 
 /// <summary>Compares the hub's result with the hospital's own, records the verdict, and signs it. The masker runs this
 /// task, because it computes and waits for the disk.</summary>
-/// <param name="Site">Has a key.</param>
 /// <param name="Last">The state after the job's last sum; null if the hospital did not see that sum.</param>
 /// <param name="Rounds">The committed rounds, as far as possible in the hospital's own version.</param>
 public sealed record SigningTask(
@@ -29,7 +28,7 @@ public sealed record SigningTask(
             if (answer.Verdict != ResultVerdict.Differs)
                 Site.KeepResult(Job, Offer.Result);
             answer = answer with { Link = link.GetValueOrDefault() };
-            return new Answered(this, answer.Sign(claim, Site.Security!.Key));
+            return new Answered(this, answer.Sign(claim, Site.Security.Key));
         }
         catch (FaultException e)
         {
@@ -40,8 +39,6 @@ public sealed record SigningTask(
 
     private ResultAnswer Judge()
     {
-        if (!Analysis.Job.SecureAggregation.Enabled)
-            return Say(ResultVerdict.PlainSums);
         if (Last is null)
             return Say(ResultVerdict.MissedLastSum);
         try
@@ -58,10 +55,10 @@ public sealed record SigningTask(
     {
         if (Analysis.NextStep(last) is not null)
             return Say(ResultVerdict.Differs, "The job needs further rounds.");
-        var own = RoundSummary.WarnOfUninvited(Analysis.Finish(last, Rounds), Rounds, Permit.Study.Plan.Hospitals);
+        var own = Analysis.Finish(last, Rounds, Permit.Study.Plan.Hospitals);
         if (ResultComparison.FindDifference(own.ToBytes(), Offer.Result.AsMemory()) is { } path)
             return Say(ResultVerdict.Differs, $"The first difference is at {path}.");
-        if (ResultClaim.NameModel(last, own) != Offer.Model)
+        if (own.Parameters != Offer.Model)
             return Say(ResultVerdict.Differs, "The model differs.");
         return Say(ResultVerdict.Computed);
     }

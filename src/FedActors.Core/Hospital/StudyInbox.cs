@@ -146,7 +146,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             throw DoubtSignature();
         if (!study.Plan.People.Contains(job.Author))
             throw Refuse(FaultNumber.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
-        var name = _studies.Reader.ReadJob(study.Signed, job.Text, "job").Plan.Name;
+        var name = _studies.Reader.ReadJob(study.Signed, job.Job, "job").Job.Name;
         if (known is null && book.FindJob(name) is not null)
             throw Refuse(FaultNumber.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");
@@ -161,7 +161,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         var unapproved = book.Studies.Where(study => study.Signed.Author == author && !study.WasApproved);
         var texts = unapproved.SelectMany(
-            study => study.Jobs.Select(job => job.Signed.Text.Length).Append(study.Plan.Length));
+            study => study.Jobs.Select(job => job.Signed.Job.Length).Append(study.Plan.Length));
         if (texts.Sum(length => (long)Math.Max(length, LeastSize)) >= MostUnapproved)
             throw Refuse(FaultNumber.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }

@@ -39,7 +39,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
             effects.Info("{Hospital} trains {RoundId} after {Other}. node.hospital.programs-at-once is {Limit}",
                 hospital, task.Offer.Id, running.Task.Offer.Id, programsAtOnce);
         turn.IsAnnounced = true;
-        effects.Repeat(new ReminderDue(turn.Job), task.Offer.Plan.Cohort.Deadline / RemindersPerDeadline);
+        effects.Repeat(new ReminderDue(turn.Job), task.Offer.Job.Terms.Cohort.Deadline / RemindersPerDeadline);
         Remind(turn.Job);
     }
 
@@ -152,7 +152,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
 
         public string Job => task.Offer.Id.Job;
 
-        public bool IsProgram => task.Offer is { AsksOnly: false, Plan.Model.Kind: ModelKind.External };
+        public bool IsProgram => !task.Offer.AsksOnly && task.Round.Shape.MayQueue;
 
         public bool HasGroups => task.Offer.Plan.Privacy.Groups is not null;
     }

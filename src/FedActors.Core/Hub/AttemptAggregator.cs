@@ -5,13 +5,9 @@ using FedActors.Core.SecureAggregation;
 
 namespace FedActors.Core.Hub;
 
-/// <summary>Starts an aggregator for plain sums.</summary>
-/// <param name="IsRobust">Whether a robust rule compares the updates. This takes much processor time.</param>
-public sealed record StartPlainAggregator(Peer.Child Child, bool IsRobust) : Effect.StartChild(Child);
-
 /// <summary>Starts an aggregator for a secure sum, and gives it its task.</summary>
 /// <param name="MayBeRemote">Whether it runs on the hub's aggregator node, if there is one.</param>
-public sealed record StartSecureAggregator(Peer.Child Child, SupervisionProtocol.BeginSession Task, bool MayBeRemote)
+public sealed record StartAggregator(Peer.Child Child, SupervisionProtocol.BeginSession Task, bool MayBeRemote)
     : Effect.StartChild(Child);
 
 /// <summary>
@@ -32,13 +28,10 @@ internal sealed class AttemptAggregator(HubContext hub, ReactionBuilder effects)
 
     private bool IsLarge => _spec?.Ring.Bytes > RoundProtocol.LargeBytes;
 
-    public void StartPlain(JobPlan plan) =>
-        effects.Add(new StartPlainAggregator(NameNext(), plan.Training.Robust is not null));
-
-    public void StartSecure(SupervisionProtocol.BeginSession task, RoundState round)
+    public void Start(SupervisionProtocol.BeginSession task, RoundState round)
     {
         _spec = task.Spec;
-        effects.Add(new StartSecureAggregator(NameNext(), task, MayBeRemote(round)));
+        effects.Add(new StartAggregator(NameNext(), task, MayBeRemote(round)));
     }
 
     /// <summary>Whether another node should open the sum that this node has collected.</summary>

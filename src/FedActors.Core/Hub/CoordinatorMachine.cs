@@ -18,7 +18,7 @@ namespace FedActors.Core.Hub;
 public sealed class CoordinatorMachine : StateMachine
 {
     /// <summary>Starts the supervisor of one attempt.</summary>
-    public sealed record StartSupervisor(Peer.Child Child, RoundId Id, CohortPlan Rules) : Effect.StartChild(Child);
+    public sealed record StartSupervisor(Peer.Child Child, RoundId Id, CohortRules Rules) : Effect.StartChild(Child);
 
     private sealed record LookForSigners;
 
@@ -33,7 +33,7 @@ public sealed class CoordinatorMachine : StateMachine
     private RunningJob? _job;
     private Attempt? _attempt;
     private Signing? _signing;
-    private ImmutableDictionary<HospitalId, Rounds.Dropout> _refusals = [];     // the newest of each hospital
+    private ImmutableDictionary<HospitalId, Dropout> _refusals = [];     // the newest of each hospital
     private bool _hasOffered;                                                   // hospitals keep memory for the job
     private bool _isDismissed;
 
@@ -44,11 +44,9 @@ public sealed class CoordinatorMachine : StateMachine
         _store = new StateStore(journal, Effects);
     }
 
-    private bool IsAtHub => !_hub.Hospitals.Members.IsDefault;
-
     public override void Apply(object @event) => _state = _state.Apply((FederationEvent)@event);
 
-    private protected override void React(object input, Peer sender)
+    protected override void React(object input, Peer sender)
     {
         switch (input)
         {
@@ -69,9 +67,6 @@ public sealed class CoordinatorMachine : StateMachine
                 break;
             case SupervisionProtocol.RoundFailed failed when IsAwaited(failed.Id):
                 OnAttemptFailed(failed);
-                break;
-            case JobProtocol.ModelEvaluated evaluated when evaluated.Id == _attempt?.Ended?.Id:
-                OnEvaluated(evaluated.Metrics);
                 break;
             case SigningProtocol.ResultAnswered answered:
                 _signing?.Answers.Receive(answered);
@@ -135,10 +130,10 @@ public sealed class CoordinatorMachine : StateMachine
     private void Start(JobProtocol.StartJob start, Peer submitter)
     {
         _submitter = submitter;
-        _name = start.Plan.Name;
-        var job = new RunningJob(start, _hub, Now);
-        var first = job.Run.Start(start.Start);
-        var decision = _state.DecideJob(_name, start.Identity, start.Roster, first.Weights.Hash, Now);
+        _name = start.Run.Job.Name;
+        var job = new RunningJob(start, _hub.Hospitals, Now);
+        var first = job.Run.Start(start.Weights);
+        var decision = _state.DecideJob(_name, start.Run.Hash, start.Roster, first.Weights.Hash, Now);
         if (decision is Decision<FederationEvent>.Rejected rejected)
         {
             Effects.Send(submitter, new JobProtocol.JobRefused(_name, rejected.Reason));
@@ -157,16 +152,13 @@ public sealed class CoordinatorMachine : StateMachine
         var started = new JobProtocol.JobStarted(_name, [.. _state.Rounds]) { Ledgers = ListLedgers() };
         Effects.Send(_submitter, started);
         Publish(state);
-        // Only simulated hospitals share this memory with the hub. They may have lost the end of their journals.
+        // Hospitals in the hub's own process share this memory. They may have lost the end of their journals.
         if (!_state.Rounds.IsEmpty)
-        {
-            var claim = new ModelClaim(RoundCode.NameTraining(_job!.PlanHash), _state.Next.Round, state.Hash);
-            _hub.Models.Open(_name).Trust(claim);
-        }
+            _hub.Models.Open(_name).Trust(new ModelClaim(_job!.Run.Hash, _state.Next.Round, state.Hash));
         OpenNext();
     }
 
-    private ImmutableArray<Privacy.SignedLedgerHead> ListLedgers() => _state.Witness.Of(_state.Roster);
+    private ImmutableArray<SignedLedgerHead> ListLedgers() => _state.Witness.Of(_state.Roster);
 
     private void Publish(State state)
     {
@@ -192,26 +184,27 @@ public sealed class CoordinatorMachine : StateMachine
         }
     }
 
-    private static bool IsReadyToSign(RunningJob job) => job.Origin is not null && job.Run.NextStep(job.State) is null;
+    private static bool IsReadyToSign(RunningJob job) => job.Run.NextStep(job.State) is null;
 
     private void Open(RunningJob job, Step step)
     {
-        if (job.IsNewModel(step))
-            Effects.Send(_submitter, new JobProtocol.ModelDecided(step.Plan));
-        if (IsAtHub && _state.Roster.Except(_hub.Hospitals.Members).Any())
+        if (job.TakeFirstModel(step) is { } model)
+            Effects.Send(_submitter, new JobProtocol.ModelDecided(model.Description));
+        if (!HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
         {
             Wait("A hospital of the study has left the federation.");
             return;
         }
-        var invitation = job.Invite(step, _state.Roster);
-        if (invitation is Invitation.Blocked blocked && IsAtHub)
+
+        switch (job.Invite(step, _state.Roster))
         {
-            Wait(blocked.Reason);
-            return;
+            case Invitation.Blocked blocked:
+                Wait(blocked.Reason);
+                break;
+            case Invitation.Ready invited:
+                OpenAttempt(job, invited);
+                break;
         }
-        // In a simulation, missing hospitals do not return. So do not wait: the round reports that too few are there.
-        var invited = invitation as Invitation.Ready ?? new Invitation.Ready(_state.Roster, NeedsAll: false);
-        OpenAttempt(job, invited);
     }
 
     private void OpenAttempt(RunningJob job, Invitation.Ready invited)
@@ -219,20 +212,21 @@ public sealed class CoordinatorMachine : StateMachine
         var id = _state.Next;
         var cohort = invited.Cohort;
         var round = job.Run.PlanRound(job.State, cohort);
-        var rules = round.Step.Plan.CohortRules;
+        var rules = round.Quorum.Cohort;
         if (invited.NeedsAll)
             rules = rules with { Require = cohort };
         var previousSum = _state.Rounds.IsEmpty ? Digest.Of([]) : _state.Rounds[^1].Sum;
-        var order = new SupervisionProtocol.OpenRound(id, job.Plan, job.PlanHash, _state.Model, previousSum, cohort)
+        var order = new SupervisionProtocol.OpenRound(
+            id, job.Run.Compiled, _state.Model, previousSum, cohort, round.Shape)
         {
             Findings = job.State.Findings.Hash,
-            Step = round.Step,
+            State = job.State.Hash,
+            Start = job.Run.NameStart(),
             Ledgers = _state.Witness.Remember(job.Ledgers).Of(cohort),
             AsksFirst = job.MustAskBefore(round.Step),
             Refusals = [.. _refusals.Values.OrderBy(refusal => refusal.Hospital)],
         };
-        if (job.Plan.Training.KeepsOwnState)
-            order = order with { LastIncluded = _state.LastIncluded(cohort) };
+
         var supervisor = new Peer.Child($"round-{id.Round}-{id.Attempt}");
         _attempt = new Attempt(supervisor, round);
         _children.Add(supervisor);
@@ -252,80 +246,69 @@ public sealed class CoordinatorMachine : StateMachine
     private void Fold(SupervisionProtocol.RoundEnded ended)
     {
         var job = _job!;
-        var round = _attempt!.Round;
         UpdateBuffers.Settle(job.State.Weights.Bytes);
-        _attempt = _attempt with { Ended = ended };
+        _attempt = _attempt! with { Ended = ended };
         try
         {
-            // A restarted round keeps its hospitals, even if this machine would now invite others.
-            var cohort = ended.Survivors.Union(ended.Dropped.Select(drop => drop.Hospital)).Order().ToImmutableArray();
-            if (!cohort.SequenceEqual(round.Cohort))
-                round = job.Run.PlanRound(job.State, cohort);
-            _attempt = _attempt with { Next = job.Run.Fold(round, ended.Sum) };
+            var round = PlanAgain(_attempt.Round, ended);
+            if (round.Code.Decode(ended.Residues.AsMemory(), ended.Survivors.Length) is not { } sum)
+                Reject(ended, FaultNumber.SecaggBadSum, "The open sum is inconsistent.");
+            else if (round.FindShortage(sum) is { } shortage)
+                Reject(ended, FaultNumber.TooFewHospitals, shortage);
+            else
+                SaveNext(round, ended, sum);
         }
         catch (FaultException e)
         {
-            Discard(e.Faults[0]);
-            return;
+            Discard(ended, e.Faults[0]);
         }
-        _store.Save(_attempt.Next, committed: job.State, EvaluateOrCommit);
     }
 
-    // The sum gives no model. If the job is submitted again, a new attempt asks the hospitals.
-    private void Discard(Fault fault)
+    // A restarted round keeps its hospitals, even if this machine would now invite others.
+    private static RoundTask PlanAgain(RoundTask round, SupervisionProtocol.RoundEnded ended)
     {
-        var ended = _attempt!.Ended!;
+        var cohort = ended.Survivors.Union(ended.Dropped.Select(drop => drop.Hospital)).Order().ToImmutableArray();
+        return cohort.SequenceEqual(round.Cohort) ? round : round.Run.PlanRound(round.State, cohort);
+    }
+
+    // The sum does not count. Another attempt may give a better one.
+    private void Reject(SupervisionProtocol.RoundEnded ended, FaultNumber number, string reason) =>
+        OnAttemptFailed(new(ended.Id, number, reason, ended.Dropped) { Ledgers = ended.Ledgers });
+
+    // The sum ends the job. If the job is submitted again, a new attempt asks the hospitals.
+    private void Discard(SupervisionProtocol.RoundEnded ended, Fault fault)
+    {
         RecordFailure(new(ended.Id, fault.Number, fault.What, ended.Dropped) { Ledgers = ended.Ledgers });
         Fail(fault with { What = $"Round {ended.Id.Round}: {fault.What}" });
     }
 
-    private void EvaluateOrCommit()
+    private void SaveNext(RoundTask round, SupervisionProtocol.RoundEnded ended, DecodedSum sum)
     {
-        var step = _attempt!.Round.Step;
-        var plan = _job!.Plan;
-        var isDue = step.Iteration % plan.Evaluation.Every == 0 || step.Iteration == plan.LastRound;
-        if (step.Iteration == 0 || !isDue || !_hub.HasEvaluator)
+        var next = round.Run.Fold(round, sum);
+        var record = round.Describe(ended.Id, ended.Survivors, sum, next) with
         {
-            Commit(metrics: null);
-            return;
-        }
-        var weights = _attempt.Next!.Weights.As(step.Plan.Model.Layout);
-        Effects.Send(Peer.Evaluator, new JobProtocol.EvaluateModel(_state.Next, step.Plan, [.. weights.Parameters]));
+            Dropped = ended.Dropped,
+            Sum = ended.SumHash,
+            BytesUp = ended.BytesUp,
+            BytesDown = (long)next.Weights.Bytes * round.Cohort.Length,
+        };
+        _store.Save(next, committed: round.State, () => Commit(record, ended, next));
     }
 
-    private void OnEvaluated(Metrics? metrics)
+    private void Commit(RoundRecord described, SupervisionProtocol.RoundEnded ended, State next)
     {
-        if (metrics is null)
-            Discard(Divergence.Fault("Training diverged. The next model's predictions are not finite."));
-        else
-            Commit(metrics);
-    }
-
-    private void Commit(Metrics? metrics)
-    {
-        var ended = _attempt!.Ended!;
-        var next = _attempt.Next!;
-        var record = DescribeRound(_attempt.Round, ended, next, metrics);
+        var record = described with { Duration = Now - ended.OpenedAt };
         Record(((Decision<FederationEvent>.Accepted)_state.DecideCommit(record, Now, ended.Ledgers)).Events);
         _refusals = _refusals.RemoveRange(record.Included);
         RememberRefusals(record.Dropped);
         Publish(next);
+
         Effects.Send(_submitter, new JobProtocol.RoundReported(record) { Ledgers = ended.Ledgers });
         CloseAttempt(ended.Id, record.Model);
         OpenNext();
     }
 
-    private RoundRecord DescribeRound(
-        RoundTask round, SupervisionProtocol.RoundEnded ended, State next, Metrics? metrics)
-    {
-        var bytesDown = (long)next.Weights.Bytes * (ended.Survivors.Length + ended.Dropped.Length);
-        var record = new RoundRecord(
-            ended.Id, ended.Survivors, ended.Dropped, next.Weights.Hash, next.Loss, metrics, ended.Sum.TotalWeight,
-            ended.BytesUp, bytesDown, Now - ended.OpenedAt, ended.SumHash, ended.ByHospitals);
-        return record.WithFigures(round, ended.Sum, next);
-    }
-
-    private void RememberRefusals(ImmutableArray<Rounds.Dropout> dropped)
+    private void RememberRefusals(ImmutableArray<Dropout> dropped)
     {
         foreach (var dropout in dropped.Where(dropout => dropout.IsRefusal))
             _refusals = _refusals.SetItem(dropout.Hospital, dropout);
@@ -333,26 +316,24 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void OnAttemptFailed(SupervisionProtocol.RoundFailed failed)
     {
-        var plan = _attempt!.Round.Step.Plan;
+        var round = _attempt!.Round;
         RecordFailure(failed);
         Fault? end = null;
         // A failure from before the job was submitted again does not count: its cause may be gone.
         if (failed.At < _job!.SubmittedAt)
             _refusals = [];
         else
-            end = JobEnd.After(plan, _state.Roster.Length, failed, _state.AttemptsSince(_job.SubmittedAt));
+            end = JobEnd.After(round, failed, _state.AttemptsSince(_job.SubmittedAt));
         var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped);
         Effects.Send(_submitter, report with { Ledgers = failed.Ledgers, EndsJob = end is not null });
         if (_job.AbortReason is { } reason)
             Fail(FaultNumber.JobAborted, reason);
         else if (end is not null)
             Fail(end);
-        // A hub pauses briefly, then asks its hospitals again whether they approve the job.
-        else if (IsAtHub)
+        // The hub pauses briefly, then asks its hospitals again whether they approve the job.
+        else
             Wait($"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
                 + failed.Reason);
-        else
-            OpenNext();
     }
 
     private void RecordFailure(SupervisionProtocol.RoundFailed failed)
@@ -370,14 +351,13 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void Finish(RunningJob job)
     {
-        var result = job.Run.Finish(job.State, _state.Rounds);
-        result = RoundSummary.WarnOfUninvited(result, _state.Rounds, job.StudyHospitals ?? _state.Roster);
+        var result = job.Run.Finish(job.State, _state.Rounds, job.Origin.Study.Plan.Hospitals);
         _store.SaveResult(_name, job.State, result, stored =>
         {
             var finished = new JobProtocol.JobFinished(_name, job.State, result, stored);
             // After a restart, the journal may have the signatures already.
-            if (job.Origin is { } origin && _state.Evidence?.Claim.Result != stored)
-                AskForSignatures(origin, finished);
+            if (_state.Evidence?.Claim.Result != stored)
+                AskForSignatures(job.Origin, finished);
             else
                 End(finished);
         });
@@ -385,7 +365,7 @@ public sealed class CoordinatorMachine : StateMachine
 
     private void AskForSignatures(JobProtocol.JobOrigin origin, JobProtocol.JobFinished finished)
     {
-        var model = ResultClaim.NameModel(finished.State, finished.Result);
+        var model = finished.Result.Parameters;
         var claim = new ResultClaim(origin.Study, origin.Job, finished.Stored, model);
         var hospitals = _state.Rounds.SelectMany(round => round.Included).Distinct().Order().ToImmutableArray();
         _signing = new Signing(finished, new SignatureCollection(claim, hospitals, Now, isAfterRestart: !_hasOffered));
@@ -401,7 +381,7 @@ public sealed class CoordinatorMachine : StateMachine
     {
         if (_signing is not { } signing || !signing.Answers.IsOver(_hub.Hospitals, Now))
             return;
-        var identity = _hub.Identity!;
+        var identity = _hub.Identity;
         var evidence = signing.Answers.Close(identity.Roster, [.. identity.ReadMembersFile()]);
         Record(new FederationEvent.ResultSigned(Now, evidence));
         End(signing.Finished);
@@ -480,8 +460,5 @@ public sealed class CoordinatorMachine : StateMachine
     {
         /// <summary>Null until the sum is open.</summary>
         public SupervisionProtocol.RoundEnded? Ended { get; init; }
-
-        /// <summary>The state that follows from the sum. It is not committed yet.</summary>
-        public State? Next { get; init; }
     }
 }

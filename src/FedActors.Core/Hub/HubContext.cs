@@ -5,15 +5,11 @@ namespace FedActors.Core.Hub;
 
 /// <summary>What the machines of a hub can look up.</summary>
 /// <param name="Models">The newest states of the jobs. Hospitals download them from here.</param>
-/// <param name="Identity">The hub's signing key and the roster. Null if no job uses secure sums.</param>
-public sealed record HubContext(IHospitalView Hospitals, ModelCaches Models, HubIdentity? Identity)
+/// <param name="Identity">The hub's signing key and the roster.</param>
+/// <param name="Analyses">Builds the analysis of a job. The hospitals must have the same.</param>
+public sealed record HubContext(
+    IHospitalView Hospitals, ModelCaches Models, HubIdentity Identity, AnalysisFactory Analyses)
 {
-    /// <summary>Builds the analysis of a job. The hospitals must have the same.</summary>
-    public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
-
-    /// <summary>Whether <see cref="Machines.Peer.Evaluator"/> exists.</summary>
-    public bool HasEvaluator { get; init; }
-
     /// <summary>Returns an empty stream for updates that do not fit in memory. The caller disposes it.</summary>
     public Func<Stream> CreateScratch { get; init; } = () => new MemoryStream();
 

@@ -3,11 +3,11 @@ using FedActors.Core.Identity;
 
 namespace FedActors.Core.Hub;
 
-/// <summary>What a hub knows of its hospitals at this moment. The defaults describe a simulation.</summary>
+/// <summary>What a hub knows of its hospitals at this moment. The defaults describe hospitals that never go away.</summary>
 public interface IHospitalView
 {
-    /// <summary>The current hospitals of the federation, sorted. Default if the members never change.</summary>
-    ImmutableArray<HospitalId> Members => default;
+    /// <summary>The current hospitals of the federation, sorted.</summary>
+    ImmutableArray<HospitalId> Members { get; }
 
     /// <summary>Why a round cannot invite this hospital now, such as "away". Null if it can.</summary>
     string? ExplainAbsence(HospitalId hospital) => null;
@@ -23,12 +23,6 @@ public interface IHospitalView
 
     /// <summary>The hospitals that an operator has left out of the rounds.</summary>
     ImmutableHashSet<HospitalId> Suspended => [];
-
-    /// <summary>
-    /// How much memory the training and updates of hospitals in this process may use at once, in bytes. Not limited if
-    /// each hospital has its own process.
-    /// </summary>
-    long UpdateMemoryBytes => long.MaxValue;
 
     /// <summary>The hospital's connection, for operators.</summary>
     Scheduling.HospitalView Describe(HospitalId hospital) =>

@@ -9,27 +9,34 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Core.Hub;
 
-/// <summary>The plans of a hub's jobs. Each text is read once, and only when somebody needs its plan. So a hub with
-/// years of jobs starts without reading them. Thread-safe.</summary>
-internal sealed class JobCatalog(RequestReader reader, Func<Digest, SignedStudy> findStudy)
+/// <summary>The analyses of a hub's jobs. Each is built once, and only when somebody needs it. So a hub with years of
+/// jobs starts without reading them. Thread-safe.</summary>
+internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
 {
-    private readonly ConcurrentDictionary<(string Job, SchedulerEvent.JobPrepared? Prepared), JobPlan?> _plans = new();
+    private readonly ConcurrentDictionary<string, AnalysisRun> _runs = new();
 
-    /// <summary>The job's plan; null if this version cannot read its text.</summary>
-    public JobPlan? Find(ScheduledJob job) => _plans.GetOrAdd((job.Name, job.Prepared), _ =>
+    /// <summary>As <see cref="Get"/>; null if this version cannot read the job.</summary>
+    public AnalysisRun? Find(ScheduledJob job)
     {
         try
         {
-            return Read(job);
+            return Get(job);
         }
         catch (FaultException)
         {
             return null;
         }
-    });
+    }
 
-    /// <exception cref="FaultException">This version cannot read the job's text.</exception>
-    public JobPlan Get(ScheduledJob job) => Find(job) ?? Read(job);
+    /// <summary>The job's analysis, with all that the hub has added so far.</summary>
+    /// <exception cref="FaultException">This version cannot read the job.</exception>
+    public AnalysisRun Get(ScheduledJob job)
+    {
+        var completed = job.Complete();
+        if (_runs.TryGetValue(job.Name, out var known) && known.Compiled.Start == completed.Start)
+            return known;
+        return _runs[job.Name] = AnalysisRun.Open(completed, analyses);
+    }
 
     /// <summary>Checks a new study as its hospitals will, so that the researcher hears of a fault at once.</summary>
     /// <exception cref="FaultException">The study has faults, or its hospitals cannot carry out a planned
@@ -51,7 +58,7 @@ internal sealed class JobCatalog(RequestReader reader, Func<Digest, SignedStudy>
 
     /// <summary>Reads a new job.</summary>
     /// <exception cref="FaultException">The job has faults, or its study's hospitals cannot carry it out.</exception>
-    public JobPlan Admit(Scheduling.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
+    public AnalysisRun Admit(Scheduling.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
     {
         var signed = submit.Job;
         if (!signed.IsGenuine(roster))
@@ -60,50 +67,54 @@ internal sealed class JobCatalog(RequestReader reader, Func<Digest, SignedStudy>
             throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NotInStudy,
                 $"{signed.Author} has no such study.", "--study", "'fedactors study list' shows your studies."));
         RefuseEnded(study.Plan, now);
-        var plan = reader.Read(study, signed, submit.Where);
-        RefuseUnfit(plan, [.. study.Plan.Hospitals.Where(roster.Contains)], submit.Where);
-        var key = roster.FindPerson(signed.Author)!.Key.Hash;
+        var run = reader.Read(study, signed, submit.Where);
+        if (run.FindFaults([.. study.Plan.Hospitals.Where(roster.Contains)], submit.Where) is [_, ..] faults)
+            throw new FaultException(faults);
+
         // To continue a job, or to start from it, reveals its model.
-        foreach (var used in (string?[])[plan.Name, plan.StartFrom])
+        var terms = signed.Job.Terms;
+        var key = roster.FindPerson(signed.Author)!.Key.Hash;
+        foreach (var used in (string?[])[terms.FullName, terms.EarlierJob])
         {
             if (used is not null && state.Find(used)?.CheckReader(key) is { } closed)
                 throw new FaultException(ExitCode.Refused, closed);
         }
-        if (plan.StartFrom is not { } name || CanStartFrom(state.Find(name), plan))
-            return plan;
-        var what = state.Find(name) switch
-        {
-            null => $"This hub has no job '{name}' to start from.",
-            { Prepared: null, Stage: JobStage.Waiting } when !plan.Model.IsDecided =>
-                $"The inputs of job '{name}' are not decided yet. Submit this job when that one trains.",
-            { Prepared: null } when !plan.Model.IsDecided => $"Job '{name}' has ended without a model.",
-            _ => $"The model of job '{name}' has other layers, other inputs or another scaling of them.",
-        };
-        throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom, what, $"{submit.Where}: job.start-from",
-            "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with the "
-                + "same centres and scales."));
+
+        if (terms.EarlierJob is { } name && FindMisfit(name, state.Find(name), run.Model!) is { } misfit)
+            throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom, misfit,
+                $"{submit.Where}: job.start-from",
+                "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with the "
+                    + "same centres and scales."));
+        return run;
     }
 
     /// <summary>The event of an admitted job. It says who may read the job, and whether weights must follow.</summary>
     /// <exception cref="FaultException">FA-4008: the job names weights that its author neither has nor may read.
     /// </exception>
     public static SchedulerEvent.JobSubmitted DescribeSubmission(
-        Scheduling.Submit submit, JobPlan plan, Roster roster, SchedulerState state, DateTimeOffset now)
+        Scheduling.Submit submit, AnalysisRun run, Roster roster, SchedulerState state, DateTimeOffset now)
     {
         var signed = submit.Job;
         var readers = MemberKey.ListPeople(state.FindStudy(signed.Study)!.Plan, roster).Select(person => person.Key);
-        if (plan.StartFrom is { } earlier)
-            readers = readers.Intersect(state.Find(earlier)!.Readers);
-        var submitted = new SchedulerEvent.JobSubmitted(now, plan.Name, signed)
+        var terms = signed.Job.Terms;
+        var earlier = terms.EarlierJob is { } name ? state.Find(name) : null;
+        if (earlier is not null)
+            readers = readers.Intersect(earlier.Readers);
+
+        // Weights fit only the inputs that they were trained on. So an earlier job also gives its inputs.
+        var inherits = earlier is not null && !run.Model!.IsDecided;
+        var submitted = new SchedulerEvent.JobSubmitted(now, terms.FullName, signed)
         {
-            GivenStart = plan.Start,
+            GivenStart = terms.Weights,
+            Inherited = inherits ? earlier!.Description : "",
             Readers = [.. readers],
         };
-        if (plan.Start is not { } start)
+        if (terms.Weights is not { } start)
             return submitted;
+
         // A hash alone proves nothing: operators and auditors see the hashes of all models.
         if (submit.WithWeights)
-            return submitted with { UploadBytes = (long)plan.Model.Layout.Length * plan.Model.Layout.Element.Size() };
+            return submitted with { UploadBytes = run.Model!.Bytes };
         if (state.MayReadModel(roster.FindPerson(signed.Author)!.Key.Hash, start))
             return submitted;
         throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NoModelToStartFrom,
@@ -122,30 +133,19 @@ internal sealed class JobCatalog(RequestReader reader, Func<Digest, SignedStudy>
                 $"The study ended on {study.Ends:yyyy-MM-dd}.", "study.ends", "Propose a study with a later end."));
     }
 
-    private static void RefuseUnfit(JobPlan plan, ImmutableArray<HospitalId> hospitals, string where)
+    // Compares the two job files. If the new job leaves its inputs open, the earlier job must have decided its own.
+    private string? FindMisfit(string name, ScheduledJob? earlier, IJobModel model)
     {
-        if (PlanCheck.FindFaults(plan, hospitals, where).ToList() is [_, ..] faults)
-            throw new FaultException(faults);
-    }
+        if (earlier is null)
+            return $"This hub has no job '{name}' to start from.";
+        if (!model.IsDecided && earlier.Description.Length == 0)
+            return earlier.Stage == JobStage.Waiting
+                ? $"The inputs of job '{name}' are not decided yet. Submit this job when that one trains."
+                : $"Job '{name}' has ended without a model.";
 
-    private JobPlan ReadText(ScheduledJob job) => reader.Read(findStudy(job.Signed.Study), job.Signed, job.Name);
-
-    // Compares the two job files. If the new job needs statistics, the earlier job must already be prepared.
-    private bool CanStartFrom(ScheduledJob? earlier, JobPlan plan)
-    {
-        if (earlier is null || Find(earlier)?.Model.Kind != plan.Model.Kind)
-            return false;
-        if (earlier.Prepared is null && !plan.Model.IsDecided)
-            return false;
-        return ReadText(earlier).Model.HasWeightsOf(plan.Model);
-    }
-
-    // Weights fit only the inputs that they were trained on. So an earlier job also gives its inputs.
-    private JobPlan Read(ScheduledJob job)
-    {
-        var plan = ReadText(job);
-        if (PatientTotal.NeedsNominal(plan) && plan.Model.IsDecided && job.Prepared is { } prepared)
-            return plan with { Patients = prepared.Patients };
-        return plan.StartFrom is null ? plan : job.Prepare(plan);
+        var asSigned = Find(earlier with { Start = null, Inherited = "", NominalPatients = 0 })?.Model;
+        if (asSigned is null || !model.CanStartFrom(asSigned))
+            return $"The model of job '{name}' has other layers, other inputs or another scaling of them.";
+        return null;
     }
 }

@@ -13,7 +13,6 @@ namespace FedActors.Core.Hub;
 /// <param name="name">The job's name.</param>
 internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 {
-    private bool? _isExact;
     private SitePublicKey? _authorKey;                                          // it has verified the job's signature
 
     /// <summary>The hospitals of an exact job's first sum. Empty before that sum. Null if only the coordinator knows
@@ -21,7 +20,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public ImmutableArray<HospitalId>? Required { get; set; }
 
     /// <summary>Whether the job needs the same hospitals in all its sums.</summary>
-    public bool IsExact => _isExact ??= scheduler.Hub.Analyses(Plan).Limits.IsExact;
+    public bool IsExact => Run.Limits.IsExact;
 
     public SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
 
@@ -32,7 +31,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 
     private ScheduledJob Job => scheduler.State.Find(name)!;
 
-    private JobPlan Plan => scheduler.Plans.Get(Job);
+    private AnalysisRun Run => scheduler.Jobs.Get(Job);
 
     private IHospitalView View => scheduler.Hub.Hospitals;
 
@@ -81,7 +80,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     private Fault? CheckAuthor()
     {
         var signed = Job.Signed;
-        if (scheduler.Hub.Identity!.Roster.FindPerson(signed.Author) is not { Key: var key })
+        if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { Key: var key })
             return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} is no longer a member.", "",
                 "Another person of the study can submit the job under another name.");
         if (!key.Equals(_authorKey) && !key.Verifies(signed.Hash, signed.Signature))
@@ -100,6 +99,8 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (IsExact && Required is null && !Consent.NeedsAll)
             return new Invitation.Ready([], NeedsAll: true);
         var candidates = new Candidates(Members, Consent, View.Suspended, absence);
-        return IsExact ? candidates.InviteAll(Plan, Required ?? []) : candidates.Invite(Plan, round: 1);
+        if (IsExact)
+            return candidates.InviteAll(Run.Quorum, Required ?? []);
+        return candidates.Invite(Run.Quorum, new Lottery(Run.Job.Terms.Seed, Round: 1));
     }
 }

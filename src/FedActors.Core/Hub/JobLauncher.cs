@@ -58,7 +58,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     public ScheduledJob Job => scheduler.State.Find(name)!;
 
-    private JobPlan Plan => scheduler.Plans.Get(Job);
+    private AnalysisRun Run => scheduler.Jobs.Get(Job);
+
+    private JobTerms Terms => Job.Signed.Job.Terms;
 
     private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
 
@@ -68,7 +70,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private DateTimeOffset Now => scheduler.Now;
 
-    private bool HasNoise => Plan.Privacy.Mode != PrivacyMode.Off;
+    /// <exception cref="FaultException">This version cannot read the job.</exception>
+    public bool HasNoise => Run.Job.HasNoise;
 
     /// <summary>Adds the job's stage, progress and reason to wait. The journal does not hold them.</summary>
     public Scheduling.JobView Complete(Scheduling.JobView view)
@@ -91,33 +94,33 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         scheduler.Relay.AskAnew(Job.Signed.Hash, Hospitals.Study);
     }
 
-    /// <summary>The job's plan if the job can begin now; else null. Ends a job that can never begin.</summary>
-    public JobPlan? FindDuePlan(bool isHubFull)
+    /// <summary>Whether the job can begin now. Ends a job that can never begin.</summary>
+    public bool IsDue(bool isHubFull)
     {
         if (Job.IsToEnd)
         {
             End(JobStage.Aborted, Job.Reason);
-            return null;
+            return false;
         }
         if (Job.IsPaused)
         {
             AnswerSubmitter(notice: null);
-            return null;
+            return false;
         }
         if (!EndUnlessFit())
-            return null;
+            return false;
         var isAnswered = Hospitals.HaveAnswered();
         if (!isAnswered && Now - _askedAt < NoticeDue)
-            return null;
+            return false;
         if (Hospitals.FindRefusal() is { } refusal)
         {
             Fail(refusal);
-            return null;
+            return false;
         }
         var obstacle = Hospitals.FindObstacle();
         AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
         if (!isAnswered && Now - _askedAt < ConsentDue)
-            return null;
+            return false;
         // An officer may take weeks. Only an absent hospital uses up the job's patience.
         if (obstacle is not null && Hospitals.Consent.Pending.IsEmpty)
             _blockedSince ??= Now;
@@ -125,23 +128,23 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             _blockedSince = null;
         if (Job.AwaitsWeights)
             Wait("Its start weights have not arrived yet. If no upload is running, submit the job again.");
-        else if (Loader.HasToChooseStart && scheduler.State.Find(Plan.StartFrom!) is { Stage: JobStage.Waiting })
-            Wait($"It starts from the model of job {Plan.StartFrom}, which has not ended yet.");
+        else if (Loader.HasToChooseStart && scheduler.State.Find(Terms.EarlierJob!) is { Stage: JobStage.Waiting })
+            Wait($"It starts from the model of job {Terms.EarlierJob}, which has not ended yet.");
         else if (obstacle is not null)
             WaitFor(obstacle);
         else if (isHubFull)
             Wait($"{SchedulerMachine.MostRunning} jobs are running. This job begins when one of them ends or pauses.");
-        else if (Now >= _restUntil)
-            return Plan;
-        return null;
+        else
+            return Now >= _restUntil;
+        return false;
     }
 
     /// <summary>Before a job with noise, asks the hospitals for the heads of the ledgers.</summary>
-    public void Begin(JobPlan plan)
+    public void Begin()
     {
         _phase = Phase.Asking;
         Effects.Info("Job {Job} begins with {Attached} hospitals attached",
-            plan.Name, Hospitals.ListAttached().Count());
+            name, Hospitals.ListAttached().Count());
         if (HasNoise)
         {
             scheduler.AskForLedgers();
@@ -173,7 +176,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         if (other.Stage == JobStage.Done || Job is not { Stage: JobStage.Waiting, Start: null })
             return;
-        if (scheduler.Plans.Find(Job)?.StartFrom == other.Job)
+        if (Terms.EarlierJob == other.Job)
             Fail(new Fault(FaultNumber.NoModelToStartFrom, $"Job {other.Job} has ended before it was done.",
                 "job.start-from", "Submit this job again, if it shall start from the last model of that job."));
     }
@@ -209,7 +212,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void OnChildStopped(Peer child)
     {
         if (child == Loader.Reader && _phase == Phase.Loading)
-            TryAgain($"The journal of job {Plan.StartFrom} cannot be read.");
+            TryAgain($"The journal of job {Terms.EarlierJob} cannot be read.");
         if (child != _coordinator)
             return;
         _coordinator = null;
@@ -238,15 +241,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Hands the job and its loaded start weights to the coordinator.</summary>
     public void Start(GlobalModel initial)
     {
-        var plan = Plan with { Start = Job.Start ?? Plan.Start };
+        var origin = new JobProtocol.JobOrigin(Hospitals.Study, Job.Signed);
         _phase = Phase.Running;
-        Effects.Send(Coordinator, new JobProtocol.StartJob(plan, PlanHash.Of(plan), Hospitals.Members, initial)
+        Effects.Send(Coordinator, new JobProtocol.StartJob(Run, Hospitals.Members, initial, origin, Hospitals.Consent)
         {
             Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
             SubmittedAt = Job.SubmittedAt,
-            Consent = Hospitals.Consent,
-            Origin = new JobProtocol.JobOrigin(Hospitals.Study, Job.Signed),
-            AsksFirst = true,
         });
     }
 
@@ -272,8 +272,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 Hospitals.Required = null;
                 break;
             // A later job may start from this model, and an operator may export it before the job is done.
-            case JobProtocol.ModelDecided decided when Job.Prepared is null && Plan.StartFrom is null:
-                RecordPrepared(decided.Plan);
+            case JobProtocol.ModelDecided decided when Job.Description.Length == 0:
+                scheduler.Record(new SchedulerEvent.ModelDescribed(Now, name, decided.Description));
                 break;
             case JobProtocol.RoundReported reported:
                 scheduler.Witness(reported.Ledgers);
@@ -352,25 +352,25 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         End(JobStage.Done, reason, finished: finished);
     }
 
-    // Ends the job if its text cannot be read any more, or if the remaining hospitals can never carry it out.
+    // Ends the job if it cannot be read any more, or if the remaining hospitals can never carry it out.
     private bool EndUnlessFit()
     {
         var members = Hospitals.Members;
         try
         {
-            if (_fit is not null && _fit.Members.SequenceEqual(members) && ReferenceEquals(_fit.Plan, Plan))
+            if (_fit is not null && _fit.Members.SequenceEqual(members) && ReferenceEquals(_fit.Run, Run))
                 return true;
-            if (PlanCheck.FindFaults(Plan, members, name).FirstOrDefault() is { } fault)
+            if (Run.FindFaults(members, name) is [var fault, ..])
             {
                 Fail(fault with
                 {
                     Fix = $"{fault.Fix} A hospital of the study was revoked since the job was submitted. The "
                         + "committed rounds are kept. To continue from them, change the job file, give the job another "
-                        + $"name, and add start-from = {Plan.ShortName}. An exact fit needs no start-from.",
+                        + $"name, and add start-from = {Terms.Name}. An exact fit needs no start-from.",
                 });
                 return false;
             }
-            _fit = new Fit(Plan, members);
+            _fit = new Fit(Run, members);
             return true;
         }
         catch (FaultException e)
@@ -383,7 +383,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void WaitFor(Invitation.Blocked obstacle)
     {
         Wait(obstacle.Reason);
-        if (Hospitals.IsExact && Now - _blockedSince > Plan.Cohort.Patience)
+        if (Hospitals.IsExact && Now - _blockedSince > Terms.Cohort.Patience)
             Fail(new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again));
     }
 
@@ -412,7 +412,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return;
         if (Hospitals.FindObstacle() is { } obstacle)
             Wait(obstacle.Reason);
-        else if (PatientTotal.NeedsNominal(Plan))
+        else if (Run.Model is { NeedsNominalPatients: true })
             FixNominalPatients();
         else
             Load();
@@ -424,40 +424,49 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _submitter = Peer.Nobody;
     }
 
-    // The journal keeps the total, so that a restart or a changed policy does not change the plan.
+    // With noise, no sum may count the patients. So the hub adds the public numbers of the hospitals' policies.
     private void FixNominalPatients()
     {
         var invited = Hospitals.ListWilling();
         var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silent);
-        if (invited.Length - silent.Length < Plan.Cohort.Minimum)
+        if (invited.Length - silent.Length < Terms.Cohort.Minimum)
         {
             TryAgain($"No answer from {names} about the public number of patients.");
             return;
         }
+        // A dishonest hospital must not make the total overflow.
+        var total = invited.Except(silent).Sum(one => Math.Clamp(scheduler.NominalPatients[one], 0, int.MaxValue));
+        if (CheckNominalPatients(total) is { } fault)
+        {
+            Fail(fault);
+            return;
+        }
+
+        if (!silent.IsEmpty)
+            Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
+                name, names);
+        scheduler.Record(new SchedulerEvent.PatientsAdded(Now, name, total));
+
+        // The next look begins the completed job.
+        _phase = Phase.Idle;
+    }
+
+    private Fault? CheckNominalPatients(long total)
+    {
+        if (total == 0)
+            return new Fault(FaultNumber.JobNotForFederation,
+                "The job has noise, but no hospital gives a public number of patients.", $"{name}: job.patients",
+                "Each hospital needs a policy with nominal-patients. Then submit the job again.");
         try
         {
-            var counts = invited.Except(silent).Select(hospital => scheduler.NominalPatients[hospital]);
-            var plan = PatientTotal.AddNominal(Plan, counts);
-            if (PlanCheck.FindFaults(plan, Hospitals.Members, name).FirstOrDefault() is { } fault)
-                throw new FaultException(fault);
-            if (!silent.IsEmpty)
-                Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
-                    name, names);
-            RecordPrepared(plan);
-            // The next look begins the job with the completed plan.
-            _phase = Phase.Idle;
+            var completed = scheduler.Jobs.Get(Job with { NominalPatients = total });
+            return completed.FindFaults(Hospitals.Members, name).FirstOrDefault();
         }
         catch (FaultException e)
         {
-            Fail(e.Faults[0]);
+            return e.Faults[0];
         }
-    }
-
-    private void RecordPrepared(JobPlan plan)
-    {
-        var meaning = string.Join('\n', plan.Model.Meaning);
-        scheduler.Record(new SchedulerEvent.JobPrepared(Now, name, meaning, plan.Patients, plan.DistinctPatients));
     }
 
     private void Load()
@@ -491,6 +500,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _coordinator = null;
     }
 
-    /// <summary>These members can carry out this plan.</summary>
-    private sealed record Fit(JobPlan Plan, ImmutableArray<HospitalId> Members);
+    /// <summary>These members can carry out this job.</summary>
+    private sealed record Fit(AnalysisRun Run, ImmutableArray<HospitalId> Members);
 }

@@ -8,15 +8,13 @@ namespace FedActors.Core.Hub;
 
 /// <summary>Collects signatures for the hospitals that do not know the model of one attempt. One question to the other
 /// hospitals serves all of them. See <see cref="ModelChain"/>.</summary>
-internal sealed class ModelProofs(RoundId id, Roster? roster, ReactionBuilder effects)
+internal sealed class ModelProofs(RoundId id, Roster roster, ReactionBuilder effects)
 {
     private readonly Dictionary<ModelClaim, ModelProof> _proofs = [];
 
     /// <param name="needed">How many signatures convince a hospital.</param>
     public void Prove(ModelClaim claim, HospitalId asker, int needed)
     {
-        if (roster is null)
-            return;
         if (!_proofs.TryGetValue(claim, out var proof))
         {
             var others = roster.Hospitals.Remove(asker);
@@ -30,7 +28,7 @@ internal sealed class ModelProofs(RoundId id, Roster? roster, ReactionBuilder ef
     public void Receive(RoundProtocol.ModelSigned signed)
     {
         if (_proofs.TryGetValue(signed.Claim, out var proof))
-            Update(proof.Receive(signed, roster!));
+            Update(proof.Receive(signed, roster));
     }
 
     /// <summary>This hospital will not answer.</summary>

@@ -49,14 +49,14 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
             return Refuse($"A person can have {MostUnfinished} jobs that have not ended.", EndJobs);
         if (unfinished.Sum(other => other.UploadBytes) + job.UploadBytes > MostWeightBytes)
             return Refuse($"A person's unfinished jobs can have {MostWeightBytes >> 30} GiB of weights.", EndJobs);
-        return CheckCharacters(job.Signed.Text.Length);
+        return CheckCharacters(job.Signed.Job.Length);
     }
 
     private Fault? CheckCharacters(int added)
     {
         var studies = RecentStudies.Sum(study => Charge(study.Plan.Length));
         var jobs = Jobs.Where(job => job.Stage != JobStage.Done && IsRecent(job.SubmittedAt))
-            .Sum(job => Charge(job.Signed.Text.Length) * (1 + job.Repeats));
+            .Sum(job => Charge(job.Signed.Job.Length) * (1 + job.Repeats));
         if (studies + jobs + Charge(added) <= MostCharacters)
             return null;
         return Refuse(

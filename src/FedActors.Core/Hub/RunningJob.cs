@@ -9,21 +9,16 @@ namespace FedActors.Core.Hub;
 
 /// <summary>What a coordinator knows of its job beyond the journal, from one start until the job waits or ends.
 /// </summary>
-internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
+internal sealed class RunningJob(JobProtocol.StartJob start, IHospitalView hospitals, DateTimeOffset now)
 {
-    private readonly bool _asksFirst = start.AsksFirst;
-    private readonly Consent? _consent = start.Consent;
-    private Digest? _askedPlan;
+    private readonly Consent _consent = start.Consent;
+    private bool _hasAsked;
     private bool _hasTrained;
 
-    public JobPlan Plan { get; } = start.Plan;
-
-    public Digest PlanHash { get; } = Jobs.PlanHash.Of(start.Plan);
-
-    public AnalysisRun Run { get; } = new(start.Plan, hub.Analyses(start.Plan));
+    public AnalysisRun Run { get; } = start.Run;
 
     /// <inheritdoc cref="JobProtocol.StartJob.Origin"/>
-    public JobProtocol.JobOrigin? Origin { get; } = start.Origin;
+    public JobProtocol.JobOrigin Origin { get; } = start.Origin;
 
     /// <summary>Attempts at a round count from this time.</summary>
     public DateTimeOffset SubmittedAt { get; } = start.SubmittedAt ?? now;
@@ -42,37 +37,35 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
 
     public void Remember(ImmutableArray<SignedLedgerHead> heads) => Ledgers = Ledgers.AddRange(heads);
 
-    /// <summary>All hospitals of the job's study; null in a simulation.</summary>
-    public ImmutableArray<HospitalId>? StudyHospitals => _consent?.Hospitals;
-
     /// <summary>Chooses the hospitals of the next round.</summary>
     public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
     {
-        var candidates = new Candidates(roster, _consent, hub.Hospitals.Suspended,
-            hospital => hub.Hospitals.ExplainAbsence(hospital) ?? _consent?.ExplainAbsence(hospital));
-        return Run.Limits.IsExact
-            ? candidates.InviteAll(step.Plan, FixedHospitals ?? [])
-            : candidates.Invite(step.Plan, step.Iteration);
+        var candidates = new Candidates(roster, _consent, hospitals.Suspended, ExplainAbsence);
+        var quorum = Run.ChooseQuorum(step);
+        if (Run.Limits.IsExact)
+            return candidates.InviteAll(quorum, FixedHospitals ?? []);
+        return candidates.Invite(quorum, new Lottery(Run.Job.Terms.Seed, step.Iteration));
     }
 
-    /// <summary>Whether this is the first step that trains, and earlier sums have decided its inputs.</summary>
-    public bool IsNewModel(Step step)
+    /// <summary>The step's model if this is the first step that improves one; else null.</summary>
+    public IJobModel? TakeFirstModel(Step step)
     {
-        if (step.Iteration == 0 || _hasTrained)
-            return false;
+        if (step.Model is null || _hasTrained)
+            return null;
         _hasTrained = true;
-        return Jobs.PlanHash.Of(step.Plan) != PlanHash;
+        return step.Model;
     }
 
     /// <summary>Whether the hospitals must say that they are ready before they answer this step. They do so before the
     /// first step, and before each step that needs a new grant of their ledgers.</summary>
     public bool MustAskBefore(Step step)
     {
-        if (!_asksFirst)
-            return false;
-        var plan = Plan.Privacy.Mode == PrivacyMode.Off ? PlanHash : Jobs.PlanHash.Of(step.Plan);
-        var isNew = plan != _askedPlan;
-        _askedPlan = plan;
-        return isNew;
+        var needsGrant = step.Noise is not null && step.Iteration <= 1;
+        var mustAsk = !_hasAsked || needsGrant;
+        _hasAsked = true;
+        return mustAsk;
     }
+
+    private string? ExplainAbsence(HospitalId hospital) =>
+        hospitals.ExplainAbsence(hospital) ?? _consent.ExplainAbsence(hospital);
 }

@@ -25,6 +25,9 @@ public abstract record SchedulerEvent(DateTimeOffset At)
         /// <inheritdoc cref="ScheduledJob.UploadBytes"/>
         public long UploadBytes { get; init; }
 
+        /// <summary>As <see cref="ScheduledJob.Inherited"/>. Only the job's first submission sets it.</summary>
+        public string Inherited { get; init; } = "";
+
         /// <summary>As <see cref="ScheduledJob.Readers"/>. Only the job's first submission sets them.</summary>
         public ImmutableArray<Digest> Readers { get; init; } = [];
     }
@@ -42,17 +45,16 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     public sealed record JobResumed(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
     /// <summary>The blob store holds the weights that the job starts from, and the job may use them.</summary>
-    /// <param name="Start">As <see cref="JobPlan.Start"/> says.</param>
+    /// <param name="Start">Their SHA-256.</param>
     public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
 
-    /// <summary>The inputs of the job's model are decided: by its own first sums, or by the job that it starts from.
-    /// For a job with noise, the event fixes the <see cref="PatientTotal"/>.</summary>
-    /// <param name="Meaning">The lines of <see cref="ModelPlan.Meaning"/>, one a line.</param>
-    /// <param name="Patients">As <see cref="JobPlan.Patients"/>.</param>
-    /// <param name="DistinctPatients">As <see cref="JobPlan.DistinctPatients"/>.</param>
-    public sealed record JobPrepared(
-        DateTimeOffset At, string Job, string Meaning, long Patients, long DistinctPatients = 0)
-        : SchedulerEvent(At);
+    /// <summary>The job's first round of training begins, so the inputs of its model are decided.</summary>
+    /// <param name="Description">As <see cref="ScheduledJob.Description"/>.</param>
+    public sealed record ModelDescribed(DateTimeOffset At, string Job, string Description) : SchedulerEvent(At);
+
+    /// <summary>A job with noise gets the sum of the hospitals' public numbers of patients. The journal keeps it, so
+    /// that a restart or a changed policy does not change the job.</summary>
+    public sealed record PatientsAdded(DateTimeOffset At, string Job, long NominalPatients) : SchedulerEvent(At);
 
     /// <summary>Rounds do not invite this hospital until an operator resumes it.</summary>
     public sealed record HospitalSuspended(DateTimeOffset At, HospitalId Hospital, string Reason) : SchedulerEvent(At);

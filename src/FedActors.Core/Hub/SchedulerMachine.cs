@@ -14,7 +14,7 @@ namespace FedActors.Core.Hub;
 /// <see cref="JobLauncher"/> and its own coordinator, and waits for no other job. An ended job is only a record in the
 /// state. Messages: <see cref="Scheduling"/>.
 /// </summary>
-public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMachine
+public sealed class SchedulerMachine(HubContext hub) : StateMachine
 {
     /// <summary>Starts a coordinator on the job's journal.</summary>
     public sealed record StartCoordinator(Peer.Child Child, string Job) : Effect.StartChild(Child);
@@ -47,7 +47,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
 
     internal HubContext Hub => hub;
 
-    internal JobCatalog Plans => field ??= new(Reader, hash => State.FindStudy(hash)!);
+    internal JobCatalog Jobs => field ??= new(Reader, hub.Analyses);
 
     internal StudyRelay Relay => field ??= new(this);
 
@@ -59,7 +59,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     /// <summary>The hospitals' public numbers of patients, from their answers about ledgers.</summary>
     internal Dictionary<HospitalId, long> NominalPatients { get; } = [];
 
-    private RequestReader Reader => field ??= new(read, hub.Analyses);
+    private RequestReader Reader => field ??= new(hub.Analyses);
 
     public static string NameJournal(string job) => $"coordinator-{job}";
 
@@ -67,7 +67,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
 
     public override object TakeSnapshot() => State.ToSnapshot(Now);
 
-    private protected override void React(object input, Peer sender)
+    protected override void React(object input, Peer sender)
     {
         switch (input)
         {
@@ -208,14 +208,14 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
             // A job that has just failed has also ended the jobs that start from it.
             if (!_launchers.ContainsKey(launcher.Name))
                 continue;
-            if (launcher.FindDuePlan(isHubFull: running >= MostRunning) is not { } plan)
+            if (!launcher.IsDue(isHubFull: running >= MostRunning))
                 continue;
-            var isNoisy = plan.Privacy.Mode != PrivacyMode.Off;
-            if (isNoisy && hasNoisyBegun)
+            if (launcher.HasNoise && hasNoisyBegun)
                 continue;
-            hasNoisyBegun |= isNoisy;
+
+            hasNoisyBegun |= launcher.HasNoise;
             running++;
-            launcher.Begin(plan);
+            launcher.Begin();
         }
     }
 
@@ -223,7 +223,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     {
         try
         {
-            Plans.Admit(study, hub.Identity!.Roster, Now);
+            Jobs.Admit(study, hub.Identity.Roster, Now);
         }
         catch (FaultException e)
         {
@@ -252,20 +252,19 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
 
     private void Submit(Scheduling.Submit submit, Peer sender)
     {
-        JobPlan plan;
         SchedulerEvent.JobSubmitted submitted;
         try
         {
-            var roster = hub.Identity!.Roster;
-            plan = Plans.Admit(submit, roster, State, Now);
-            submitted = JobCatalog.DescribeSubmission(submit, plan, roster, State, Now);
+            var roster = hub.Identity.Roster;
+            var run = Jobs.Admit(submit, roster, State, Now);
+            submitted = JobCatalog.DescribeSubmission(submit, run, roster, State, Now);
         }
         catch (FaultException e)
         {
             Refuse(sender, e.ExitCode, e.Faults);
             return;
         }
-        var known = State.Find(plan.Name);
+        var known = State.Find(submitted.Job);
         switch (State.DecideSubmit(submitted))
         {
             case Decision<SchedulerEvent>.Rejected rejected:
@@ -273,7 +272,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                     "Give the changed job another name. The existing job and its models stay unchanged."));
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
-                Effects.Send(sender, new Scheduling.Accepted(plan.Name, WasNew: false));
+                Effects.Send(sender, new Scheduling.Accepted(submitted.Job, WasNew: false));
                 break;
             case Decision<SchedulerEvent>.Accepted
                 when new PersonQuota(State, submit.Job.Author, Now).Check(submitted) is { } full:
@@ -281,11 +280,8 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
                 break;
             case Decision<SchedulerEvent>.Accepted accepted:
                 Record(accepted.Events);
-                // A job that starts from an earlier job's model takes that job's inputs.
-                if (plan is { StartFrom: { } earlier, Model.IsDecided: false })
-                    Record(State.Find(earlier)!.Prepared! with { At = Now, Job = plan.Name });
-                Effects.Info("Job {Job} of {Person} is accepted", plan.Name, submit.Job.Author);
-                AddLauncher(plan.Name, isNew: known is null).Acknowledge(sender);
+                Effects.Info("Job {Job} of {Person} is accepted", submitted.Job, submit.Job.Author);
+                AddLauncher(submitted.Job, isNew: known is null).Acknowledge(sender);
                 break;
         }
     }
@@ -379,7 +375,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
 
     private Scheduling.JobView Describe(ScheduledJob job)
     {
-        var view = new Scheduling.JobView(job, job.Stage, () => Plans.Find(job)) { Progress = job.Progress };
+        var view = new Scheduling.JobView(job, job.Stage, () => Jobs.Find(job)) { Progress = job.Progress };
         return _launchers.GetValueOrDefault(job.Name)?.Complete(view) ?? view;
     }
 
@@ -387,7 +383,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
     /// when it returns.</summary>
     internal void AskForLedgers()
     {
-        var roster = hub.Identity!.Roster.Hospitals;
+        var roster = hub.Identity.Roster.Hospitals;
         _owingLedgers.UnionWith(roster);
         foreach (var hospital in roster)
             Effects.Tell(hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.Watched(hospital, roster)));
@@ -400,7 +396,7 @@ public sealed class SchedulerMachine(HubContext hub, JobReader read) : StateMach
             return;
         NominalPatients[answer.Hospital] = answer.NominalPatients;
         var heads = answer.Heads.Take(LedgerWitness.MostWatched * LedgerWitness.MostScopes);
-        var news = State.Witness.NewsIn([.. heads], hub.Identity!.Roster);
+        var news = State.Witness.NewsIn([.. heads], hub.Identity.Roster);
         Witness(news);
         foreach (var launcher in _launchers.Values.ToArray())
             launcher.OnLedgersRemembered(answer.Hospital, news);

@@ -23,15 +23,20 @@ public sealed record ScheduledJob(
     /// it.</summary>
     public Digest? Start { get; init; }
 
-    /// <summary>
-    /// What statistics decided; null if the job's text decides everything, or nothing is decided yet.
-    /// </summary>
-    public SchedulerEvent.JobPrepared? Prepared { get; init; }
+    /// <inheritdoc cref="JobStart.Inherited"/>
+    public string Inherited { get; init; } = "";
+
+    /// <inheritdoc cref="JobStart.NominalPatients"/>
+    public long NominalPatients { get; init; }
+
+    /// <summary>What the job's weights mean, as JSON that only its analysis reads. Empty until the training begins,
+    /// unless the job has inherited it.</summary>
+    public string Description { get; init; } = "";
 
     /// <inheritdoc cref="SchedulerEvent.JobEnded.Result"/>
     public Digest? Result { get; init; }
 
-    /// <summary>The start weights that the job's text names; null if it names none.</summary>
+    /// <summary>The start weights that the job brings; null if it brings none.</summary>
     public Digest? GivenStart { get; init; }
 
     /// <summary>The size of the start weights that the author uploads; 0 if she uploads none.</summary>
@@ -67,13 +72,11 @@ public sealed record ScheduledJob(
         "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "
             + "another person of the study for the result.");
 
-    /// <summary>The job's plan with the decided inputs; the same plan if none are recorded.</summary>
-    public JobPlan Prepare(JobPlan plan)
+    /// <summary>The signed job with all that the hub has added so far.</summary>
+    public CompiledJob Complete()
     {
-        if (Prepared is not { } decided)
-            return plan;
-        var inputs = Preparation.Of(plan.Model with { Meaning = [.. decided.Meaning.Split('\n')] });
-        return plan.With(inputs) with { Patients = decided.Patients, DistinctPatients = decided.DistinctPatients };
+        var earlierWeights = Signed.Job.Terms.StartFrom is null ? null : Start;
+        return Signed.Job with { Start = new JobStart(earlierWeights, Inherited, NominalPatients) };
     }
 }
 
@@ -119,7 +122,7 @@ public sealed record SchedulerState
     }
 
     /// <summary>
-    /// Accepts a new job. If the same text is submitted again, a failed or aborted job continues. A job that waits,
+    /// Accepts a new job. If the same job is submitted again, a failed or aborted job continues. A job that waits,
     /// runs or is done does not change.
     /// </summary>
     public Decision<SchedulerEvent> DecideSubmit(SchedulerEvent.JobSubmitted submitted)
@@ -127,8 +130,8 @@ public sealed record SchedulerState
         var (_, job, signed) = submitted;
         if (Find(job) is not { } known)
             return Decision<SchedulerEvent>.Accept(submitted);
-        if (known.Signed.Text != signed.Text)
-            return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with another text.");
+        if (!IsSame(known.Signed, signed))
+            return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
         if (known.Stage is not (JobStage.Failed or JobStage.Aborted))
             return Decision<SchedulerEvent>.Accept();
         // The hospitals know the job under its first author.
@@ -238,6 +241,8 @@ public sealed record SchedulerState
                 GivenStart = e.GivenStart,
                 UploadBytes = e.UploadBytes,
                 Readers = e.Readers,
+                Inherited = e.Inherited,
+                Description = e.Inherited,
             }),
         SchedulerEvent.ReaderApproved e => this with { Jobs = Jobs.ConvertAll(job => AddReader(job, e)) },
         SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
@@ -247,8 +252,10 @@ public sealed record SchedulerState
             Change(known with { Reason = e.Reason, IsPaused = true }),
         SchedulerEvent.JobResumed e when Find(e.Job) is { Stage: JobStage.Waiting, IsPaused: true } known =>
             Change(known with { Reason = "", IsPaused = false }),
-        SchedulerEvent.JobPrepared e when Find(e.Job) is { } known =>
-            Change(known with { Prepared = e }),
+        SchedulerEvent.ModelDescribed e when Find(e.Job) is { } known =>
+            Change(known with { Description = e.Description }),
+        SchedulerEvent.PatientsAdded e when Find(e.Job) is { } known =>
+            Change(known with { NominalPatients = e.NominalPatients }),
         SchedulerEvent.StartChosen e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
             Change(known with { Start = e.Start }),
         SchedulerEvent.HospitalSuspended e => this with { Suspended = Suspended.SetItem(e.Hospital, e.Reason) },
@@ -261,6 +268,10 @@ public sealed record SchedulerState
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };
+
+    // The hospitals know a job by the hash that its author has signed.
+    private static bool IsSame(SignedJob known, SignedJob again) =>
+        known.Hash == (again with { Author = known.Author }).Hash;
 
     private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
     {

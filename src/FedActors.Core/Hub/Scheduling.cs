@@ -104,16 +104,16 @@ public static class Scheduling
         public RequestReader? Reader { get; init; }
 
         /// <summary>The newest heads that the hub has seen of the hospitals' privacy ledgers.</summary>
-        public Privacy.LedgerWitness Ledgers { get; init; } = Privacy.LedgerWitness.Empty;
+        public LedgerWitness Ledgers { get; init; } = LedgerWitness.Empty;
     }
 
     /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
     /// its reason names the hospitals that have not approved it.</param>
-    /// <param name="ReadPlan">Returns the <see cref="Plan"/>. Safe to call from any thread.</param>
-    public sealed record JobView(ScheduledJob Job, JobStage Stage, Func<JobPlan?> ReadPlan)
+    /// <param name="ReadRun">Returns the <see cref="Run"/>. Safe to call from any thread.</param>
+    public sealed record JobView(ScheduledJob Job, JobStage Stage, Func<AnalysisRun?> ReadRun)
     {
-        /// <summary>Null if this version cannot read the job's text.</summary>
-        public JobPlan? Plan => ReadPlan();
+        /// <summary>Null if this version cannot read the job.</summary>
+        public AnalysisRun? Run => ReadRun();
 
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }

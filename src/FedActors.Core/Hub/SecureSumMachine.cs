@@ -49,13 +49,6 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
     private int _dropoutsTold;
     private long _bytesReceived;
 
-    /// <summary>Decodes an open sum, or refuses a sum that is inconsistent.</summary>
-    public static SupervisionProtocol.ISupervisionMessage Decode(
-        SupervisionProtocol.BeginSession task, ReadOnlyMemory<byte> residues, int survivors, Digest hash) =>
-        RoundCode.Derive(task.Spec).Decode(residues, survivors) is { } decoded
-            ? new SupervisionProtocol.SumOpened(task.Id, decoded, hash)
-            : new SupervisionProtocol.SumRefused(task.Id, FaultNumber.SecaggBadSum, "The open sum is inconsistent.");
-
     public override void Dispose()
     {
         foreach (var upload in _uploads.Values.Select(upload => upload.Masked).Concat(_announced))
@@ -63,7 +56,7 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
         base.Dispose();
     }
 
-    private protected override void React(object input, Peer sender)
+    protected override void React(object input, Peer sender)
     {
         if (input is SupervisionProtocol.BeginSession task)
             Begin(task);
@@ -117,7 +110,7 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
     {
         _task = task;
         _absent = [.. task.Spec.Cohort.Except(task.Trained)];
-        var (key, roster) = (hub.Identity!.Key, hub.Identity.Roster);
+        var (key, roster) = (hub.Identity.Key, hub.Identity.Roster);
         try
         {
             using var accumulator =
@@ -240,7 +233,8 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
                 var published = new RoundProtocol.SumPublished(_task.Id, sum.Residues);
                 foreach (var hospital in sum.Survivors)
                     Effects.Tell(hospital, published);
-                Effects.Send(Peer.Parent, Decode(_task, sum.Residues.AsMemory(), sum.Survivors.Length, sum.Hash));
+                Effects.Send(
+                    Peer.Parent, new SupervisionProtocol.SumOpened(_task.Id, sum.Residues, sum.Hash, sum.Survivors));
                 return;
             case AggregationPhase.Aborted:
                 Broadcast();

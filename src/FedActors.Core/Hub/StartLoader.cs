@@ -22,16 +22,18 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
     public Peer? Reader { get; set; }
 
     /// <summary>Whether the job starts from an earlier job, and has no copy of that job's model yet.</summary>
-    public bool HasToChooseStart => Plan.StartFrom is not null && launcher.Job.Start is null;
+    public bool HasToChooseStart => Terms.StartFrom is not null && launcher.Job.Start is null;
 
-    private JobPlan Plan => scheduler.Plans.Get(launcher.Job);
+    private JobTerms Terms => launcher.Job.Signed.Job.Terms;
+
+    private IJobModel Model => scheduler.Jobs.Get(launcher.Job).Model!;
 
     public void Load()
     {
         _start = null;
         if (HasToChooseStart)
-            Reader = scheduler.ReadRoundsFor(launcher, Plan.StartFrom!);
-        else if ((launcher.Job.Start ?? Plan.Start) is { } start)
+            Reader = scheduler.ReadRoundsFor(launcher, Terms.EarlierJob!);
+        else if ((launcher.Job.Start ?? Terms.Weights) is { } start)
             LoadWeights(start);
         else
             launcher.Start(GlobalModel.None);
@@ -47,7 +49,7 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
                 break;
             case BlobProtocol.Found found when found.Name == _start:
                 var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
-                StartOrKeep(weights.As(Plan.Model.Layout).WithoutState());
+                StartOrKeep(Model.ReadParameters(weights));
                 break;
             case BlobProtocol.Stored stored when stored.Name == _start && HasToChooseStart:
                 scheduler.Record(new SchedulerEvent.StartChosen(scheduler.Now, launcher.Name, stored.Name));
@@ -68,15 +70,11 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
         if (rounds.Any(record => record.Iteration > 0))
             LoadWeights(rounds[^1].Model);
         else
-            launcher.Fail(FaultNumber.NoModelToStartFrom, $"job {Plan.StartFrom} has no model yet.");
+            launcher.Fail(FaultNumber.NoModelToStartFrom, $"job {Terms.EarlierJob} has no model yet.");
     }
 
     // An earlier job's model may end with the state of its strategy. Weights that the job names have no such state.
-    private bool Fits(int bytes)
-    {
-        var layout = Plan.Model.Layout;
-        return Plan.Start is null || bytes == (long)layout.Length * layout.Element.Size();
-    }
+    private bool Fits(int bytes) => Terms.Weights is null ? bytes >= Model.Bytes : bytes == Model.Bytes;
 
     private void LoadWeights(Digest weights)
     {

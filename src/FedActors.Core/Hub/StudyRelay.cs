@@ -138,7 +138,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     {
         var answers = study.Plan.Hospitals
             .Select(hospital => FindPartner(hospital).Answers.GetValueOrDefault(study.Hash)).ToList();
-        foreach (var person in MemberKey.ListPeople(study.Plan, scheduler.Hub.Identity!.Roster))
+        foreach (var person in MemberKey.ListPeople(study.Plan, scheduler.Hub.Identity.Roster))
             scheduler.Record(scheduler.State.DecideReader(study.Hash, person.Key, answers, scheduler.Now));
     }
 

@@ -41,43 +41,40 @@ public sealed class SupervisorMachine : StateMachine
     private SupervisionProtocol.SumOpened? _opened;
 
     /// <param name="hub">Its roster must not change during the attempt.</param>
-    public SupervisorMachine(RoundId id, CohortPlan rules, HubContext hub)
+    public SupervisorMachine(RoundId id, CohortRules rules, HubContext hub)
     {
         _id = id;
         _hub = hub;
         _state = RoundState.Before(id, rules);
         _deadline = new TrainingDeadline(rules.Deadline, Effects);
-        _proofs = new ModelProofs(id, hub.Identity?.Roster, Effects);
+        _proofs = new ModelProofs(id, hub.Identity.Roster, Effects);
         _aggregator = new AttemptAggregator(hub, Effects);
         _confirmations = new SumConfirmations(id.Job, hub, Effects);
-        _ledgers = new AttemptLedgers(hub, Effects);
+        _ledgers = new AttemptLedgers(hub.Identity.Roster);
     }
 
     public RoundPhase Phase => _state.Phase;
-
-    private bool IsSecure => _order is { Plan.SecureAggregation.Enabled: true };
 
     // The hospitals are asked whether they are ready. None has got the offer yet.
     [MemberNotNullWhen(true, nameof(_ready))]
     private bool IsAsking => _ready is not null;
 
-    private JobPlan Plan => _order!.Step.Plan;
+    private CompiledJob Job => _order!.Job;
 
-    private Digest StateHash => State.Name(_order!.Findings, _state.Model);
+    private SumShape Shape => _state.Shape!;
 
-    private FixedPointCode Code =>
-        field ??= RoundCode.Choose(Plan, _order!.Step.Iteration, _state.Cohort.Length, Plan.UpdateLength);
+    private Thresholds Thresholds => Thresholds.Choose(_state.Cohort.Length, Shape.LeastHospitals);
 
-    private int SurvivorsNeeded => RoundCode.SurvivorsNeeded(Plan, _state.Cohort.Length);
+    private int SurvivorsNeeded => Thresholds.MinSurvivors;
 
     // One more than the hospitals that may be corrupt. So at least one of them is honest.
-    private int ConvincingHospitals => RoundCode.ChooseThresholds(Plan, _state.Cohort.Length).Corrupt + 1;
+    private int ConvincingHospitals => Thresholds.Corrupt + 1;
 
     public static string NameJournal(RoundId id) => $"round-{id.Job}-{id.Round}-{id.Attempt}";
 
     public override void Apply(object @event) => _state = _state.Apply((RoundEvent)@event);
 
-    private protected override void React(object input, Peer sender)
+    protected override void React(object input, Peer sender)
     {
         switch (input)
         {
@@ -109,7 +106,7 @@ public sealed class SupervisorMachine : StateMachine
                 FixSurvivors(_collected);
                 break;
             case BlobProtocol.Found found when !Phase.IsOver():
-                OpenStoredSum(found.Bytes);
+                BeginSession(_state.Survivors, found.Bytes);
                 break;
             case BlobProtocol.Missing missing:
                 Abort(FaultNumber.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
@@ -162,7 +159,7 @@ public sealed class SupervisorMachine : StateMachine
                 _confirmations.Add(applied.Hospital);
                 FinishIfConfirmed();
                 break;
-            case RoundProtocol.ModelUnknown unknown when IsSecure && IsAboutThisRound(unknown.Claim):
+            case RoundProtocol.ModelUnknown unknown when IsAboutThisRound(unknown.Claim):
                 _proofs.Prove(unknown.Claim, unknown.Hospital, ConvincingHospitals);
                 break;
             case RoundProtocol.ModelSigned signed:
@@ -209,18 +206,23 @@ public sealed class SupervisorMachine : StateMachine
     private bool IsTraining(HospitalId hospital) =>
         Phase == RoundPhase.Training && !IsAsking && HospitalSet.Holds(_state.Cohort, hospital);
 
-    private bool MayBeQueued(HospitalId hospital) => IsTraining(hospital) && Plan.Model.Kind == ModelKind.External
-        && _state.CanDrop(hospital) && !_trained.Contains(hospital);
+    private bool MayBeQueued(HospitalId hospital) =>
+        IsTraining(hospital) && Shape.MayQueue && _state.CanDrop(hospital) && !_trained.Contains(hospital);
 
-    // Hospitals ask about this round's model, or about the start that the plan names.
-    private bool IsAboutThisRound(ModelClaim claim) =>
-        claim == new ModelClaim(RoundCode.NameTraining(_state.PlanHash), _id.Round, StateHash)
-        || _order!.Plan.NameStart() is { } start && claim == ModelClaim.OfStart(start);
+    // Hospitals ask about this round's state, or about the start that the job names.
+    private bool IsAboutThisRound(ModelClaim claim)
+    {
+        if (_order is null)
+            return false;
+        if (claim == new ModelClaim(Job.Hash, _id.Round, _order.State))
+            return true;
+        return _order.Start is { } start && claim == ModelClaim.OfStart(start);
+    }
 
     private void Open(SupervisionProtocol.OpenRound order)
     {
         _order = order;
-        var decision = _state.DecideOpen(order.PlanHash, order.Model, order.Cohort, Now);
+        var decision = _state.DecideOpen(order.Job.Hash, order.Model, order.Cohort, order.Shape, Now);
         if (decision is Decision<RoundEvent>.Rejected rejected)
         {
             var failed = new SupervisionProtocol.RoundFailed(_id, FaultNumber.JobFailed, rejected.Reason, []);
@@ -229,14 +231,17 @@ public sealed class SupervisorMachine : StateMachine
         }
         TryRecord(decision);
         Effects.Repeat(new Look(), LookInterval);
-        if (IsSecure && _hub.Identity?.Roster.Hospitals is { } members && !HospitalSet.IsSubset(_state.Cohort, members))
+        if (!HospitalSet.IsSubset(_state.Cohort, _hub.Identity.Roster.Hospitals))
             EndForNewMembers();
         // The thresholds of a sum that needs all its hospitals follow from their number.
-        else if (Plan.Cohort.Require.SequenceEqual(order.Cohort) && !_state.Cohort.SequenceEqual(order.Cohort))
+        else if (order.Shape.LeastHospitals == order.Cohort.Length && HasOtherCohort(order))
             Abort(FaultNumber.MembersChanged, "The hub now invites other hospitals. The round begins again.");
         else
             Continue();
     }
+
+    private bool HasOtherCohort(SupervisionProtocol.OpenRound order) =>
+        _state.Rules.Require.SequenceEqual(order.Cohort) && !_state.Cohort.SequenceEqual(order.Cohort);
 
     // The hub restarted with another members file, but hospitals masked their updates for the old keys.
     private void EndForNewMembers() => Abort(FaultNumber.MembersChanged,
@@ -265,7 +270,7 @@ public sealed class SupervisorMachine : StateMachine
                 BeginSession(_state.Survivors, _collected.Accumulator);
                 break;
             case RoundPhase.Consistency or RoundPhase.Unmask:
-                OpenSum(_collected.Accumulator);
+                Effects.Send(_aggregator.Peer, new SupervisionProtocol.OpenSum(_id));
                 break;
             case RoundPhase.Aborted:
                 var (at, number, why, dropped) = _state.Abort!;
@@ -290,32 +295,24 @@ public sealed class SupervisorMachine : StateMachine
         ContinueIfSettled();
     }
 
-    private RoundProtocol.RoundOffered CreateOffer() =>
-        new(_id, _order!.Plan, _state.PlanHash, _state.Model, _state.Cohort)
-        {
-            Findings = _order.Findings,
-            Ledgers = _order.Ledgers,
-            Roster = IsSecure ? _hub.Identity?.Roster.HashKeys(_state.Cohort) : null,
-        };
+    private RoundProtocol.RoundOffered CreateOffer() => new(_id, Job, _state.Model, _state.Cohort)
+    {
+        Findings = _order!.Findings,
+        Ledgers = _order.Ledgers,
+        Roster = _hub.Identity.Roster.HashKeys(_state.Cohort),
+    };
 
     private void Invite(RoundProtocol.RoundOffered offer)
     {
         foreach (var hospital in _state.Cohort.Where(_state.CanDrop))
-            Effects.Tell(hospital, offer.To(hospital, _order!.LastIncluded));
+            Effects.Tell(hospital, offer.To(hospital));
     }
 
     private void Offer()
     {
         Effects.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
             _id, _state.Cohort.Length, $"{_deadline.At!.Value.ToUniversalTime():u}");
-        if (IsSecure)
-        {
-            Invite(CreateOffer());
-            return;
-        }
-        _aggregator.StartPlain(Plan);
-        var task = new SupervisionProtocol.BeginCollecting(_id, Code, CreateOffer(), _order!.LastIncluded);
-        Effects.Send(_aggregator.Peer, task with { Robust = Plan.Training.Robust, Skipped = [.. _state.Dropped.Keys] });
+        Invite(CreateOffer());
     }
 
     private void ContinueIfSettled()
@@ -324,7 +321,7 @@ public sealed class SupervisorMachine : StateMachine
             return;
         if (!IsAsking)
         {
-            if (IsSecure && HaveAllAnswered(_trained))
+            if (HaveAllAnswered(_trained))
                 EndTraining();
         }
         else if (_state.AreEnough([.. _ready.Except(_state.Dropped.Keys)], SurvivorsNeeded))
@@ -358,17 +355,15 @@ public sealed class SupervisorMachine : StateMachine
     {
         if (IsAsking)
             EndUnready();
-        else if (IsSecure)
-            EndTraining();
         else
-            Effects.Send(_aggregator.Peer, new SupervisionProtocol.EndCollecting(_id));
+            EndTraining();
     }
 
     // A hospital that returns before the attempt ends still counts.
     private void LookForGone()
     {
         var gone = _state.NotAwaited(_hub.Hospitals.IsGone, SurvivorsNeeded);
-        if (IsSecure && Phase == RoundPhase.Training && !IsAsking)
+        if (Phase == RoundPhase.Training && !IsAsking)
         {
             if (gone.Length > 0 && HaveAllAnswered(_trained.Union(gone)))
                 EndTraining();
@@ -393,26 +388,22 @@ public sealed class SupervisorMachine : StateMachine
         Continue();
     }
 
-    private void Drop(SupervisionProtocol.HospitalOut dropped)
-    {
-        // Only the hub's check of a plain update refuses in the name of privacy.
-        FaultNumber? number = dropped.Reason == DropReason.PrivacyRefused ? FaultNumber.LedgerRollback : null;
-        Drop(dropped.Hospital, dropped.Reason, dropped.Detail, number);
-    }
+    private void Drop(SupervisionProtocol.HospitalOut dropped) =>
+        Drop(dropped.Hospital, dropped.Reason, dropped.Detail);
 
     private void Drop(HospitalId hospital, DropReason reason, string detail, FaultNumber? number = null)
     {
         detail = PeerText.Safe(detail);
         // If too few hospitals are ready, the job's end names the refusals.
         if (!IsAsking && _state.CanDrop(hospital))
-            LogDropout(new Rounds.Dropout(hospital, Phase, reason, detail) { Number = number });
+            LogDropout(new Dropout(hospital, Phase, reason, detail) { Number = number });
         _state = _state.Drop(hospital, reason, detail, number);
         Effects.Send(_aggregator.Peer, new SupervisionProtocol.GiveUp(_id, hospital));
         ContinueIfSettled();
     }
 
     // Skips an absent hospital, because its connection logs that. Skips a refusal that an earlier round has logged.
-    private void LogDropout(Rounds.Dropout dropout)
+    private void LogDropout(Dropout dropout)
     {
         var isKnown = _order!.Refusals.Any(known =>
             known.Hospital == dropout.Hospital && known.Reason == dropout.Reason && known.Number == dropout.Number);
@@ -428,14 +419,8 @@ public sealed class SupervisorMachine : StateMachine
 
     private void BeginSession(IEnumerable<HospitalId> trained, ImmutableArray<byte> accumulator)
     {
-        if (_hub.Identity is not { Roster: var roster })
-        {
-            Abort(FaultNumber.JobFailed, "This hub has no signing key, and the job asks for secure sums.");
-            return;
-        }
-        var keys = roster.HashKeys(_state.Cohort);
-        var spec = RoundCode.PlanSession(
-            Plan, _id, _state.PlanHash, StateHash, _order!.PreviousSum, _state.Cohort, keys, Code);
+        var keys = _hub.Identity.Roster.HashKeys(_state.Cohort);
+        var spec = Shape.PlanSession(Job, _id, _order!.State, _order.PreviousSum, _state.Cohort, keys);
         var session = spec.SessionId();
         var journal = _state.Session;
         if (journal.Any(known => known.Session != session))
@@ -449,13 +434,13 @@ public sealed class SupervisorMachine : StateMachine
         {
             Ledgers = _order.Ledgers,
         };
-        _aggregator.StartSecure(task, _state);
+        _aggregator.Start(task, _state);
     }
 
     // One failure may be chance. After a second failure, the attempt ends.
     private void OnAggregatorFailed(Signal.ChildFailed failed)
     {
-        if (IsSecure && !_aggregator.WasLost)
+        if (!_aggregator.WasLost)
             ContinueHere("its aggregator failed", failed.Reason);
         else
             Abort(failed.Number, failed.Reason);
@@ -479,24 +464,9 @@ public sealed class SupervisorMachine : StateMachine
             return;
         Continue();
         // The aggregator has its own copy, and the blob store has another.
-        if (Code.Bytes > RoundProtocol.LargeBytes && _state.Accumulator is not null)
+        if (Shape.Ring.Bytes > RoundProtocol.LargeBytes && _state.Accumulator is not null)
             _collected = null;
     }
-
-    // After a restart, the survivor set is in the journal, and the sum so far was read from the disk.
-    private void OpenStoredSum(ImmutableArray<byte> accumulator)
-    {
-        if (IsSecure)
-        {
-            BeginSession(_state.Survivors, accumulator);
-            return;
-        }
-        _aggregator.StartPlain(Plan);
-        OpenSum(accumulator);
-    }
-
-    private void OpenSum(ImmutableArray<byte> accumulator) => Effects.Send(_aggregator.Peer,
-        new SupervisionProtocol.OpenSum(_id, Code, accumulator, _state.Survivors, Plan.Training.Robust is not null));
 
     // An absent hospital learns the next model from the hospitals that computed it. So the round waits until enough of
     // them have the model in their journals. Otherwise, after a crash of all, nobody might know the model.
@@ -504,17 +474,17 @@ public sealed class SupervisorMachine : StateMachine
     {
         if (_opened is null || Phase.IsDecided())
             return;
-        if (!IsSecure || _confirmations.Count >= ConvincingHospitals)
+        if (_confirmations.Count >= ConvincingHospitals)
             Finish(_opened);
         else if (!_confirmations.AreAwaited)
-            _confirmations.Await(_order!.Plan.SecureAggregation.PhaseDeadline);
+            _confirmations.Await(Job.Terms.PhaseDeadline);
     }
 
     // The download of a large sum may take longer than the deadline, as long as it makes progress.
     private void OnConfirmationsDue()
     {
         if (_confirmations.HasDownloadAdvanced())
-            _confirmations.Await(_order!.Plan.SecureAggregation.PhaseDeadline);
+            _confirmations.Await(Job.Terms.PhaseDeadline);
         else
             Abort(FaultNumber.SecaggTooFew, $"The sum is open, but only {_confirmations.Count} hospitals confirmed "
                 + $"the next model. {RoundWords.RaisePhaseDeadline}");
@@ -522,18 +492,10 @@ public sealed class SupervisorMachine : StateMachine
 
     private void Finish(SupervisionProtocol.SumOpened opened)
     {
-        var sum = opened.Sum;
-        TryRecord(_state.DecideShare(sum.TotalWeight, Plan.Patients, Now));
-        if (Phase == RoundPhase.Aborted)
-        {
-            Continue();
-            return;
-        }
         _state = _state.Reach(RoundPhase.Commit);
-        var metrics = Plan.IsSum ? null : FederatedEvaluation.Of(Plan, sum.Counts.AsSpan(), Code);
         Effects.Send(Peer.Parent, new SupervisionProtocol.RoundEnded(
-            _id, sum, opened.SumHash, _state.Survivors, [.. _state.Dropped.Values], _state.OpenedAt, _state.BytesUp,
-            metrics)
+            _id, opened.Residues, opened.SumHash, opened.Survivors, [.. _state.Dropped.Values], _state.OpenedAt,
+            _state.BytesUp)
         {
             Ledgers = _ledgers.ListHeads(_state),
         });
@@ -559,11 +521,10 @@ public sealed class SupervisorMachine : StateMachine
 
     private void Close(Digest? committed)
     {
-        // After a committed round with plain sums, hospitals have nothing to delete and need no RoundClosed. In a job
-        // with noise, send it anyway: it carries the heads of the other hospitals' ledgers.
-        var ledgers = IsSecure ? [] : _ledgers.ListHeads(_state);
-        if (IsSecure || committed is null || !ledgers.IsEmpty)
-            _ledgers.SendReceipts(new RoundProtocol.RoundClosed(_id, committed), _state.Cohort, ledgers);
+        var receipt = new RoundProtocol.RoundClosed(_id, committed);
+        foreach (var hospital in _state.Cohort)
+            Effects.Tell(hospital, receipt);
+
         // If the survivor set was too small, no event names the stored sum.
         if ((_state.Accumulator ?? _collected?.Name) is { } accumulator)
             Effects.Send(Peer.Blobs,

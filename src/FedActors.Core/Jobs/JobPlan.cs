@@ -7,7 +7,7 @@ namespace FedActors.Core.Jobs;
 /// The checked content of a job file without its data section. All hospitals of a job train by this plan.
 /// <para>To add a setting, add a property with a <see cref="SettingAttribute"/> at the end of its record. The job
 /// file's reader, the network messages, the plan's hash and <c>reference.conf</c> follow from the property.
-/// See <see cref="PlanFields"/>.</para>
+/// See <see cref="SettingFields"/>.</para>
 /// </summary>
 public sealed record JobPlan(
     [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required. It names the output folder and the entries "
@@ -23,7 +23,7 @@ public sealed record JobPlan(
     long Patients,
     ModelPlan Model,
     TrainingPlan Training,
-    CohortPlan Cohort,
+    CohortRules Cohort,
     SecureAggregationPlan SecureAggregation,
     PrivacyPlan Privacy,
     EvaluationPlan Evaluation)
@@ -186,7 +186,7 @@ public sealed record JobPlan(
     /// <summary>The hospitals that a round needs. A robust rule can need more updates than <see cref="Cohort"/> asks
     /// for.
     /// </summary>
-    public CohortPlan CohortRules => Training.Robust is { } robust
+    public CohortRules CohortRules => Training.Robust is { } robust
         ? Cohort with { Minimum = Math.Max(Cohort.Minimum, robust.LeastUpdates) }
         : Cohort;
 
@@ -199,7 +199,7 @@ public sealed record JobPlan(
     public override string ToString() => $"job {Name}";
 }
 
-public sealed record CohortPlan(
+public sealed record CohortRules(
     [Setting("Minimum number of hospitals in a round's sum. With fewer, the round is repeated.",
         Default = "3", Minimum = 1, Maximum = 100_000)]
     int Minimum,

@@ -78,7 +78,7 @@ public static class ModelSettings
     }
 
     // The files describe tensors in their own way. A prediction does not need the hash of a hospital's program.
-    private static IEnumerable<PlanField> FieldsOf(ModelKind kind) => PlanFields.Of(typeof(ModelPlan)).Where(field =>
+    private static IEnumerable<SettingField> FieldsOf(ModelKind kind) => SettingFields.Of(typeof(ModelPlan)).Where(field =>
         field.Setting?.Of == kind
         && field.Property.Name is not (nameof(ModelPlan.Tensors) or nameof(ModelPlan.Program)));
 }

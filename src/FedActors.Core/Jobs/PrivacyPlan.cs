@@ -77,7 +77,7 @@ public sealed record PrivacyPlan(
         + "charged for sampling-rate, noise-multiplier and training.local-steps as they are written here.")]
     public bool Declared { get; init; }
 
-    /// <summary>Whether the job leaves the clip to <see cref="PublicConstants"/>.</summary>
+    /// <summary>Whether the job leaves the clip to its analysis.</summary>
     public bool DerivesClip { get; init; }
 
     [Setting("Share of epsilon and delta that pays for a test of the final model and for counts of the patients. The "
@@ -99,4 +99,62 @@ public sealed record PrivacyPlan(
 
     /// <summary>Whether the noise is shared among the hospitals of a secure sum.</summary>
     public bool IsDistributed => Mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital;
+
+    /// <summary>The faults within the section. Each fault names a key of <c>job.privacy</c>.</summary>
+    public IEnumerable<Fault> FindFaults()
+    {
+        List<Fault> faults = [];
+        if (Epsilon is { } epsilon)
+            faults.AddRange(PrivacyRange.Epsilon(epsilon));
+        if (NoiseMultiplier is { } noise)
+            faults.AddRange(PrivacyRange.NoiseMultiplier(noise));
+        if (Mode != PrivacyMode.Off)
+            faults.AddRange(RequireEpsilonOrNoise());
+        faults.AddRange(PrivacyRange.Delta(Delta));
+        faults.AddRange(PrivacyRange.SamplingRate(SamplingRate));
+        faults.AddRange(PrivacyRange.Clip(Clip));
+        if (IsDistributed && MinimumSurvivorShare == 0 && HonestSharesOf(0) < 1)
+            faults.Add(LackHonestHospital(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));
+        return faults;
+    }
+
+    /// <summary>Why so many invited hospitals cannot share the noise; empty if they can.</summary>
+    public IEnumerable<Fault> FindFaults(int cohort)
+    {
+        if (!IsDistributed)
+            yield break;
+        var survivors = SurvivorsOf(cohort);
+        if (survivors <= cohort && HonestSharesOf(cohort) < 1)
+            yield return LackHonestHospital(cohort, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
+        if (MinimumSurvivors > cohort)
+            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+                $"The noise is shared by at least {MinimumSurvivors} survivors, "
+                    + $"but a round invites only {cohort} hospitals.",
+                "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
+    }
+
+    /// <summary>Why delta is too large for so many patients; null if it is not, or if their number is 0.</summary>
+    public Fault? CheckDelta(long patients)
+    {
+        if (patients <= 0 || Delta is not (> 0 and < 1) || Delta <= 1.0 / patients)
+            return null;
+        return new Fault(FaultNumber.DeltaOutOfRange,
+            $"delta = {NumberText.Of(Delta)} is above 1/{patients}: "
+                + "this would allow publishing all records of one patient.",
+            "delta", $"Give a delta above 0 and at most {NumberText.Of(1.0 / patients)}.");
+    }
+
+    private IEnumerable<Fault> RequireEpsilonOrNoise()
+    {
+        if (Epsilon is null && NoiseMultiplier is null)
+            yield return new Fault(FaultNumber.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
+                "epsilon", "Give one of them.");
+        if (Epsilon is not null && NoiseMultiplier is not null)
+            yield return new Fault(FaultNumber.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
+                "noise-multiplier", "Give one of them: each follows from the other.");
+    }
+
+    private Fault LackHonestHospital(int cohort, string key, string fix) => new(FaultNumber.ModeNeedsOtherSettings,
+        $"The job assumes that {AssumedColluders} of {SurvivorsOf(cohort)} survivors collude. "
+            + "Then no honest hospital adds noise.", key, fix);
 }

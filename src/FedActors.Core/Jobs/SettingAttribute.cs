@@ -1,7 +1,7 @@
 namespace FedActors.Core.Jobs;
 
 /// <summary>
-/// Marks a property of the plan as a key in the job file. This is the only description of the setting. The reader of
+/// Marks a property of a record of settings as a key in the job file. This is the only description of the setting. The reader of
 /// job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
 /// </summary>
 /// <param name="meaning">The documentation for people who write job files.</param>
@@ -39,10 +39,13 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// allowed.</summary>
     public int[] Only { get; init; } = [];
 
-    /// <summary>The only model kind with this key. With 0, all kinds have it.</summary>
-    public ModelKind Of { get; init; }
+    /// <summary>The section of the job file, if it is not that of the property's record.</summary>
+    public string? Section { get; init; }
 
-    /// <summary>Whether a plan may hold this number. 0 stands for the <see cref="Word"/>.</summary>
+    /// <summary>The only value of the section's <c>kind</c> that has this key; null if all kinds have it.</summary>
+    public string? OnlyFor { get; init; }
+
+    /// <summary>Whether the setting may hold this number. 0 stands for the <see cref="Word"/>.</summary>
     public bool Allows(double number) => number == 0 && Word is not null
         || (Only.Length > 0 ? Only.Contains((int)number) : number >= Minimum && number <= Maximum);
 }

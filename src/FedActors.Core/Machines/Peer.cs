@@ -14,9 +14,6 @@ public abstract record Peer
     /// <summary>The hub's store of models, results and running sums.</summary>
     public static Peer Blobs { get; } = new Role(nameof(Blobs));
 
-    /// <summary>In a simulation: the actor that tests models on held-out patients.</summary>
-    public static Peer Evaluator { get; } = new Role(nameof(Evaluator));
-
     /// <summary>An actor that this machine has started.</summary>
     /// <param name="Name">A valid name of an actor. No two living children have the same name.</param>
     public sealed record Child(string Name) : Peer;

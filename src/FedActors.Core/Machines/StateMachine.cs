@@ -12,10 +12,10 @@ namespace FedActors.Core.Machines;
 public abstract class StateMachine : IDisposable
 {
     /// <summary>The time of the input that is being handled.</summary>
-    internal DateTimeOffset Now { get; private set; }
+    public DateTimeOffset Now { get; private set; }
 
     /// <summary>The reaction so far to the input that is being handled.</summary>
-    internal ReactionBuilder Effects { get; } = new();
+    public ReactionBuilder Effects { get; } = new();
 
     /// <summary>Decides what follows from one input.</summary>
     /// <param name="input">A message, the message of a timer, or one of the <see cref="Signal"/>s.</param>
@@ -38,7 +38,7 @@ public abstract class StateMachine : IDisposable
     public virtual void Dispose() => GC.SuppressFinalize(this);
 
     /// <summary>Changes the state now. The host writes the events before any effect of this input.</summary>
-    internal void Record(params IEnumerable<object> events)
+    public void Record(params IEnumerable<object> events)
     {
         foreach (var @event in events)
         {
@@ -48,7 +48,7 @@ public abstract class StateMachine : IDisposable
     }
 
     /// <summary>Handles one input. Inputs of an unknown type are ignored.</summary>
-    private protected abstract void React(object input, Peer sender);
+    protected abstract void React(object input, Peer sender);
 }
 
 /// <summary>What a host must do after an input.</summary>

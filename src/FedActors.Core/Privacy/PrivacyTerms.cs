@@ -3,15 +3,6 @@ using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy;
 
-/// <summary>An epsilon and a delta. They can be spent, requested or allowed.</summary>
-public readonly record struct PrivacyBudget(double Epsilon, double Delta)
-{
-    /// <summary>The numbers for people, with four digits.</summary>
-    public override string ToString() => this == default
-        ? "nothing"
-        : FormattableString.Invariant($"epsilon {Epsilon:0.####} at delta {NumberText.Of(Delta, 4)}");
-}
-
 /// <summary>
 /// All releases that a job may make about one patient, and their total privacy loss. They are fixed before the first
 /// release, because the calculation for one job requires it. Equal terms have equal values.

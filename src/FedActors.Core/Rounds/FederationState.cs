@@ -38,7 +38,7 @@ public sealed record FederationState
     /// attempts.</summary>
     public ImmutableList<FederationEvent.AttemptFailed> Failures { get; private init; } = [];
 
-    /// <summary>The hospitals' signatures of the result. Null before the job's end, and in a simulation.</summary>
+    /// <summary>The hospitals' signatures of the result. Null before the job's end.</summary>
     public ResultEvidence? Evidence { get; private init; }
 
     /// <summary>The next attempt.</summary>
@@ -98,29 +98,6 @@ public sealed record FederationState
                     Ledgers = failed.Ledgers,
                 })
             : Decision<FederationEvent>.Accept();
-
-    /// <summary>For each of these hospitals, the last committed round with its update. Leaves out hospitals without
-    /// such a round.</summary>
-    public ImmutableDictionary<HospitalId, int> LastIncluded(ImmutableArray<HospitalId> hospitals)
-    {
-        var open = hospitals.ToHashSet();
-        var last = ImmutableDictionary.CreateBuilder<HospitalId, int>();
-        for (var i = Rounds.Count - 1; i >= 0 && open.Count > 0; i--)
-        {
-            if (Rounds[i].Iteration == 0)
-                continue;
-            foreach (var hospital in Rounds[i].Included.Where(open.Remove))
-                last.Add(hospital, i + 1);
-        }
-        return last.ToImmutable();
-    }
-
-    /// <summary>The number of hospitals in a round, from the number in the roster.</summary>
-    public static int CohortSize(int roster, CohortPlan rules)
-    {
-        var least = Math.Max(rules.Minimum, rules.Require.Length);
-        return Math.Min(roster, Math.Max(least, (int)Math.Ceiling(rules.Fraction * roster)));
-    }
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
     public FederationState Apply(FederationEvent @event) => @event switch

@@ -45,7 +45,7 @@ public sealed class GroupTraining(ITrainsGroups trainer, TrainingTask task, Time
         var start = clock.GetTimestamp();
         for (var i = 0; i < patients.Length; i++)
         {
-            task.Progress?.Report(new TrainingProgress(i, patients.Length));
+            task.Progress?.Report(new StepProgress(i, patients.Length));
             if (await TrainAsync(patients.Span[i], update, stop))
             {
                 element.Read(update, numbers);

@@ -29,7 +29,6 @@ namespace FedActors.Core.Rounds;
 /// this hospital releases no unmask share.</param>
 /// <param name="AssumedColluders">If hospitals share the noise: the least number of hospitals whose share the bound
 /// must not rely on.</param>
-/// <param name="SecureAggregationRequired">Whether the hospital refuses plain sums.</param>
 public sealed record HospitalPolicy(
     string Scope,
     WithoutNoise WithoutNoise,
@@ -44,8 +43,7 @@ public sealed record HospitalPolicy(
     double MaximumSamplingRate,
     long MaximumRounds,
     int MinimumSurvivors,
-    int AssumedColluders,
-    bool SecureAggregationRequired)
+    int AssumedColluders)
 {
     /// <summary>Limits on the settings that shape an update; null in a simulation, which has no limits.</summary>
     public UpdateLimits? Updates { get; init; }
@@ -67,7 +65,7 @@ public sealed record HospitalPolicy(
     /// the privacy bound does not cover rounding errors, so jobs with noise wait. If it is larger, the noise drowns the
     /// patients, and the officer gets a warning.
     /// </summary>
-    public const int MostPatientsPerNominal = 16;
+    public const int MostPatientsPerNominal = StepNoise.MostPatientsPerNominal;
 
     /// <summary>
     /// Why <see cref="NominalPatients"/> is too far from the true number; null if it is not. This depends on the

@@ -79,7 +79,7 @@ public sealed record HospitalRound(
     public Action<PrivacyLedger>? Charged { get; init; }
 
     /// <inheritdoc cref="TrainingTask.Progress"/>
-    public IProgress<TrainingProgress>? Progress { get; init; }
+    public IProgress<StepProgress>? Progress { get; init; }
 
     private JobPlan Plan => Offer.Plan;
 

@@ -9,17 +9,14 @@ namespace FedActors.Core.Rounds;
 public interface IHospitalData : IAsyncDisposable
 {
     /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread.</summary>
-    /// <param name="snapshot">The rows of the job's study. A simulation's hospitals have only one set of rows.</param>
+    /// <param name="snapshot">The rows of the job's study.</param>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
-    ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop);
+    ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop);
 }
 
 /// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>
 public interface IJobData
 {
-    /// <summary>Answers a <see cref="TrainingStep"/>.</summary>
-    ITrainer Trainer { get; }
-
     /// <summary>Says whether the hospital can answer. The hub reads the fault.</summary>
     Readiness Check(IQuestion question);
 
@@ -34,23 +31,12 @@ public interface IJobData
     ValueTask CloseAsync() => ValueTask.CompletedTask;
 }
 
-/// <summary>A hospital that only trains, with the same trainer in every job.</summary>
-public sealed class TrainerData(ITrainer trainer) : IHospitalData, IJobData
+/// <summary>Whether a hospital can answer a step.</summary>
+/// <param name="Fault">Why it cannot; null if it can.</param>
+/// <param name="Patients">Patients to train on: the weight of an update if training fails.</param>
+public sealed record Readiness(Fault? Fault, long Patients)
 {
-    private static readonly Fault OnlyTrains =
-        new(FaultNumber.HospitalUnfit, "This hospital can only train.", "job.analysis", "Leave the hospital out.");
-
-    public ITrainer Trainer => trainer;
-
-    public ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop) => new(this);
-
-    public Readiness Check(IQuestion question) => new(OnlyTrains, 0);
-
-    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
-        throw new FaultException(OnlyTrains);
-
-    public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
-        throw new FaultException(OnlyTrains);
-
-    public ValueTask DisposeAsync() => trainer.DisposeAsync();
+    /// <summary>What the hospital should check in its data, one sentence each. They go to the hospital's own log, and
+    /// contain no value of a patient.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
 }

@@ -30,24 +30,6 @@ public interface ITrainer : IAsyncDisposable
     ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop);
 }
 
-/// <summary>A trainer that limits what one patient adds. Without it, a job can protect whole hospitals only.</summary>
-public interface IClipsPatients
-{
-    /// <summary>The number of training patients. Only the sampling uses this number.</summary>
-    int Patients { get; }
-
-    /// <summary>
-    /// The sum of the contributions of some patients. Each is shortened to a length of at most <paramref name="clip"/>,
-    /// and depends on that patient alone. A contribution that is not finite counts as zero.
-    /// </summary>
-    /// <param name="model">The parameters.</param>
-    /// <param name="patients">Numbers below <see cref="Patients"/>, ascending; may be empty.</param>
-    /// <param name="sum">As long as <paramref name="model"/>; overwritten.</param>
-    ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-        CancellationToken stop);
-}
-
 /// <summary>A trainer that can train on one group of its patients at a time. The training code sees only that group,
 /// and the hospital clips each group's result. So the hospital need not trust the training code.</summary>
 public interface ITrainsGroups
@@ -58,16 +40,6 @@ public interface ITrainsGroups
     /// <param name="update">As in <see cref="ITrainer.TrainAsync"/>. Zeros if the group is empty.</param>
     /// <param name="stop">The group's time is over.</param>
     ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop);
-}
-
-/// <summary>Whether a trainer can take part in a job.</summary>
-/// <param name="Fault">Why it cannot; null if it can.</param>
-/// <param name="Patients">Patients to train on: the weight of an update if training fails.</param>
-public sealed record Readiness(Fault? Fault, long Patients)
-{
-    /// <summary>What the hospital should check in its data, one sentence each. They go to the hospital's own log, and
-    /// contain no value of a patient.</summary>
-    public ImmutableArray<string> Notes { get; init; } = [];
 }
 
 /// <summary>What a trainer needs to know of a round.</summary>
@@ -85,12 +57,8 @@ public sealed record TrainingTask(JobPlan Job, int Round, ReadOnlyMemory<byte> M
 
     /// <summary>Receives the number of finished steps. The hub never gets this number, because it can reveal the
     /// number of patients.</summary>
-    public IProgress<TrainingProgress>? Progress { get; init; }
+    public IProgress<StepProgress>? Progress { get; init; }
 }
-
-/// <param name="Done">Steps done in this round.</param>
-/// <param name="Total">Steps of this round.</param>
-public readonly record struct TrainingProgress(int Done, int Total);
 
 /// <param name="Patients">Patients that the trainer trained on.</param>
 /// <param name="Loss">Mean training loss of the round's model; infinite if it is not known.</param>

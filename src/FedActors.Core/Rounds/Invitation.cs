@@ -22,27 +22,27 @@ public abstract record Invitation
     /// <param name="members">The job's hospitals, sorted.</param>
     /// <param name="absence">Why a hospital cannot take part now, as "away"; null if it can.</param>
     public static Invitation Invite(
-        JobPlan plan, int round, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
+        Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         var present = members.Where(hospital => absence(hospital) is null).ToHashSet();
-        var cohort = Draw(plan, round, members, present);
-        var areEnough = cohort.Count(present.Contains) >= RoundCode.SurvivorsNeeded(plan, cohort.Length);
-        if (areEnough && plan.Cohort.Require.All(present.Contains))
+        var cohort = Draw(quorum, lottery, members, present);
+        var areEnough = cohort.Count(present.Contains) >= quorum.CountNeeded(cohort.Length);
+        if (areEnough && quorum.Cohort.Require.All(present.Contains))
             return new Ready(cohort, NeedsAll: false);
         return new Blocked(FaultNumber.TooFewHospitals,
-            $"The next round needs {Needed(plan, cohort.Length)}. {present.Count} of {members.Length} can take part "
+            $"The next round needs {Needed(quorum, cohort.Length)}. {present.Count} of {members.Length} can take part "
                 + $"now. Not there: {NameAbsent(members, absence)}.");
     }
 
     /// <summary>Decides about a round of an exact job, which needs all of its hospitals.</summary>
     /// <inheritdoc cref="Invite" path="/param"/>
     public static Invitation InviteAll(
-        JobPlan plan, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
+        Quorum quorum, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         if (NameAbsent(members, absence) is { Length: > 0 } absent)
             return new Blocked(
                 FaultNumber.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
-        return Invite(plan.NeedingAll(members), round: 1, members, absence);
+        return Invite(quorum.NeedingAll(members), Lottery.None, members, absence);
     }
 
     /// <summary>Decides about a round under the rule same-hospitals.</summary>
@@ -64,27 +64,39 @@ public abstract record Invitation
     /// <remarks>The choice depends only on the job's seed and the round. If no hospital is away, a new attempt invites
     /// the same hospitals.</remarks>
     private static ImmutableArray<HospitalId> Draw(
-        JobPlan plan, int round, ImmutableArray<HospitalId> members, HashSet<HospitalId> present)
+        Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, HashSet<HospitalId> present)
     {
-        var size = FederationState.CohortSize(members.Length, plan.CohortRules);
+        var size = quorum.Cohort.CountInvited(members.Length);
         if (size == members.Length)
             return members;
-        var drawn = new SplitMix64(unchecked((ulong)plan.Seed * 0x9E3779B97F4A7C15UL + (ulong)round))
-            .Permutation(members.Length).Select(index => members[index]).ToArray();
+        var drawn = lottery.Shuffle(members);
         return
         [
-            .. plan.Cohort.Require.Where(members.Contains).Concat(drawn.Where(present.Contains)).Concat(drawn)
+            .. quorum.Cohort.Require.Where(members.Contains).Concat(drawn.Where(present.Contains)).Concat(drawn)
                 .Distinct().Take(size).Order(),
         ];
     }
 
-    private static string Needed(JobPlan plan, int cohort) =>
-        $"{RoundCode.SurvivorsNeeded(plan, cohort)} hospitals"
-            + (plan.Cohort.Require.IsEmpty ? "" : $", among them {string.Join(", ", plan.Cohort.Require)}");
+    private static string Needed(Quorum quorum, int cohort) =>
+        $"{quorum.CountNeeded(cohort)} hospitals"
+            + (quorum.Cohort.Require.IsEmpty ? "" : $", among them {string.Join(", ", quorum.Cohort.Require)}");
 
     private static string NameAbsent(ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence)
     {
         var absent = hospitals.Where(hospital => absence(hospital) is not null);
         return string.Join(", ", absent.Select(hospital => $"{hospital} ({absence(hospital)})"));
+    }
+}
+
+/// <summary>The order in which one round prefers hospitals. It depends only on the job's seed and the round.</summary>
+public readonly record struct Lottery(long Seed, int Round)
+{
+    /// <summary>For a round in which the order does not matter.</summary>
+    public static Lottery None => default;
+
+    public HospitalId[] Shuffle(ImmutableArray<HospitalId> members)
+    {
+        var random = new SplitMix64(unchecked((ulong)Seed * 0x9E3779B97F4A7C15UL + (ulong)Round));
+        return [.. random.Permutation(members.Length).Select(index => members[index])];
     }
 }

@@ -14,45 +14,56 @@ public static class JobEnd
     private const int Named = 5;
 
     /// <summary>The fault that ends the job; null if another attempt may succeed.</summary>
-    /// <param name="hospitals">The number of hospitals in the roster.</param>
     /// <param name="attempts">As <see cref="FederationState.AttemptsSince"/> counts them.</param>
-    public static Fault? After(JobPlan plan, int hospitals, SupervisionProtocol.RoundFailed failed, int attempts)
+    public static Fault? After(RoundTask round, SupervisionProtocol.RoundFailed failed, int attempts)
     {
-        var cohort = FederationState.CohortSize(hospitals, plan.CohortRules);
-        var round = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
-        if (Lost(drop => drop.IsRefusal) is [_, ..] refused)
-            return Refuse(plan, refused, failed, round);
-        if (Lost(drop => drop.Reason == DropReason.Ahead) is [_, ..] ahead)
+        var rules = round.Quorum.Cohort;
+        var place = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
+
+        ImmutableArray<Dropout> refused = [.. failed.Dropped.Where(drop => drop.IsRefusal)];
+        if (AreNeeded(refused, round))
+            return Refuse(rules, refused, failed, place);
+
+        ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
+        if (AreNeeded(ahead, round))
             return new Fault(FaultNumber.HubBehind,
-                $"{round} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
-                    + "this hub's journal is older than what they remember.", "",
-                plan.IsExactFit ? "Submit the job under another name."
-                : failed.Id.Round == 1 ? "Submit the job under another name. This hub has no model of it."
-                : $"Submit the job under another name with start-from = {plan.ShortName}: it goes on from the newest "
-                    + "model that this hub has.");
-        if (failed.Number != FaultNumber.JournalFailed && attempts < plan.Cohort.Attempts)
+                $"{place} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
+                    + "this hub's journal is older than what they remember.", "", AdviseNewName(round.Run, failed.Id));
+
+        if (failed.Number != FaultNumber.JournalFailed && attempts < rules.Attempts)
             return null;
-        return new Fault(failed.Number, $"{round} {failed.Reason}", failed.Number switch
+        var key = failed.Number switch
         {
             FaultNumber.TooFewHospitals => "job.cohort.minimum",
             FaultNumber.HospitalRequired => "job.cohort.require",
             _ => "",
-        }, Again);
+        };
+        return new Fault(failed.Number, $"{place} {failed.Reason}", key, Again);
+    }
 
-        // The hospitals that dropped out for this reason, if too few others are left; else none.
-        ImmutableArray<Dropout> Lost(Func<Dropout, bool> hasReason)
-        {
-            ImmutableArray<Dropout> lost = [.. failed.Dropped.Where(hasReason)];
-            return cohort - lost.Length < RoundCode.SurvivorsNeeded(plan, cohort)
-                || lost.Any(drop => plan.Cohort.Require.Contains(drop.Hospital))
-                ? lost
-                : [];
-        }
+    // Whether the round can have no sum without these hospitals.
+    private static bool AreNeeded(ImmutableArray<Dropout> lost, RoundTask round)
+    {
+        if (lost.IsEmpty)
+            return false;
+        var invited = round.Cohort.Length;
+        return invited - lost.Length < round.Quorum.CountNeeded(invited)
+            || lost.Any(drop => round.Quorum.Cohort.Require.Contains(drop.Hospital));
+    }
+
+    private static string AdviseNewName(AnalysisRun run, RoundId failed)
+    {
+        if (run.Limits.IsExact || run.Model is null)
+            return "Submit the job under another name.";
+        if (failed.Round == 1)
+            return "Submit the job under another name. This hub has no model of it.";
+        return $"Submit the job under another name with start-from = {run.Job.ShortName}: it goes on from the newest "
+            + "model that this hub has.";
     }
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
     private static Fault Refuse(
-        JobPlan plan, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
+        CohortRules rules, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
     {
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
         var fix = first.Reason switch
@@ -66,7 +77,7 @@ public static class JobEnd
         };
         // A hospital chooses its number. It must not make the hub start the job again and again.
         var number = first.Number is { } told && !FederationState.IsInterruption(told) ? told : failed.Number;
-        var lack = refused.Any(drop => plan.Cohort.Require.Contains(drop.Hospital))
+        var lack = refused.Any(drop => rules.Require.Contains(drop.Hospital))
             ? "a hospital that the job requires is missing"
             : "too few hospitals are left";
         return new Fault(number, $"{round} {lack}, since {Names(refused)} refused. {first.Detail}", "", fix);

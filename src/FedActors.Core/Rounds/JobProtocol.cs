@@ -10,27 +10,27 @@ using FedActors.Core.Studies;
 namespace FedActors.Core.Rounds;
 
 /// <summary>
-/// Submitter of a job ↔ Coordinator:
+/// JobScheduler ↔ Coordinator:
 /// <code>
-///   submitter                           coordinator             evaluator
-///      │ ── StartJob ──────────────────────▶ │                      │
-///      │ ◀─────────── JobStarted, JobRefused │                      │
-///      │                                     │ ── EvaluateModel ──▶ │   every few rounds, if there is an evaluator
-///      │                                     │ ◀── ModelEvaluated ─ │
-///      │ ◀───────── RoundReported, each time │                      │
-///      │ ── AbortJob, RecordsWanted, ... ──▶ │                      │   at any time
-///      │ ◀─ JobFinished, JobFailed, JobWaits │                      │
+///   scheduler                           coordinator
+///      │ ── StartJob ──────────────────────▶ │
+///      │ ◀─────────── JobStarted, JobRefused │
+///      │ ◀───────── RoundReported, each time │
+///      │ ── AbortJob, RecordsWanted, ... ──▶ │   at any time
+///      │ ◀─ JobFinished, JobFailed, JobWaits │
 /// </code>
 /// </summary>
 public static class JobProtocol
 {
     public interface IJobMessage : IWireMessage;
 
-    /// <summary>Submitter → coordinator. Train <paramref name="Plan"/>, or continue from the end of the
-    /// journal.</summary>
-    /// <param name="Identity">The plan's hash, with everything else that must be the same to continue a run.</param>
-    /// <param name="Start">The weights that <see cref="JobPlan.Start"/> names; else no model.</param>
-    public sealed record StartJob(JobPlan Plan, Digest Identity, ImmutableArray<HospitalId> Roster, GlobalModel Start)
+    /// <summary>Submitter → coordinator. Run the job, or continue it from the end of the journal.</summary>
+    /// <param name="Roster">The hospitals of the study that are members now.</param>
+    /// <param name="Weights">Those that the job starts from; else no model.</param>
+    /// <param name="Origin">The hospitals sign the result for this study and job.</param>
+    /// <param name="Consent">The hospitals' answers when the job was started.</param>
+    public sealed record StartJob(
+        AnalysisRun Run, ImmutableArray<HospitalId> Roster, GlobalModel Weights, JobOrigin Origin, Consent Consent)
         : IJobMessage
     {
         /// <summary>Heads of privacy ledgers that the hub knows from other jobs.</summary>
@@ -39,18 +39,6 @@ public static class JobProtocol
         /// <summary>When an operator last submitted the job. Attempts at a round count from this time. Null means
         /// now.</summary>
         public DateTimeOffset? SubmittedAt { get; init; }
-
-        /// <summary>
-        /// The hospitals' answers when the job was started. Null in a simulation, which has no studies.
-        /// </summary>
-        public Consent? Consent { get; init; }
-
-        /// <summary>Whether hospitals say that they are ready before they compute or pay. A simulation's hospitals all
-        /// have the same policy, so they need not.</summary>
-        public bool AsksFirst { get; init; }
-
-        /// <summary>The hospitals sign the result for this study and job. Null in a simulation.</summary>
-        public JobOrigin? Origin { get; init; }
     }
 
     /// <summary>Who asked for a job, and within which study.</summary>
@@ -126,8 +114,8 @@ public static class JobProtocol
     }
 
     /// <summary>Coordinator → submitter, before the first round that improves the model, also after a restart.</summary>
-    /// <param name="Plan">The job with its inputs decided.</param>
-    public sealed record ModelDecided(JobPlan Plan) : IJobMessage;
+    /// <param name="Description">As <see cref="IJobModel.Description"/>, with the inputs decided.</param>
+    public sealed record ModelDecided(string Description) : IJobMessage;
 
     /// <summary>Coordinator → submitter, which runs in the same process. The job is finished.</summary>
     /// <param name="Stored">The name of the result in the blob store.</param>
@@ -143,18 +131,11 @@ public static class JobProtocol
     /// <summary>Coordinator → submitter. The job cannot continue. Its committed rounds stay.</summary>
     public sealed record JobFailed(string Job, Fault Fault) : IJobMessage;
 
-    /// <summary>Coordinator → submitter, only at a hub. No round can begin now, or an attempt failed and another one
+    /// <summary>Coordinator → submitter. No round can begin now, or an attempt failed and another one
     /// may follow: start the job again.</summary>
     public sealed record JobWaits(string Job, string Reason) : IJobMessage
     {
         /// <summary>The hospitals of an exact job that has a sum. Else empty.</summary>
         public ImmutableArray<HospitalId> Required { get; init; } = [];
     }
-
-    /// <summary>Coordinator → evaluator.</summary>
-    public sealed record EvaluateModel(RoundId Id, JobPlan Plan, ImmutableArray<double> Parameters) : IJobMessage;
-
-    /// <summary>Evaluator → coordinator.</summary>
-    /// <param name="Metrics">Null if an answer of the model is not finite. Such a model is not committed.</param>
-    public sealed record ModelEvaluated(RoundId Id, Metrics? Metrics) : IJobMessage;
 }

@@ -47,12 +47,8 @@ public sealed class ModelCache
             Add(next.State);
     }
 
-    /// <summary>The hash of the kept weights that a hospital needs for an offer; default if it needs none. Only with
-    /// secure sums does a hospital compute the next state.</summary>
-    public Digest FindKeptHash(RoundProtocol.RoundOffered offer) =>
-        offer.Plan.SecureAggregation.Enabled && FindFindings(offer.Findings) is { } findings
-            ? findings.KeptModel
-            : default;
+    /// <summary>The hash of the kept weights that a hospital needs for an offer; default if it needs none.</summary>
+    public Digest FindKeptHash(RoundProtocol.RoundOffered offer) => FindFindings(offer.Findings)?.KeptModel ?? default;
 
     /// <inheritdoc cref="Add(GlobalModel)"/>
     public void Add(Findings findings) =>
@@ -77,7 +73,7 @@ public sealed class ModelCache
     public RoundTask? Derive(RoundProtocol.RoundOffered offer, AnalysisFactory analyses)
     {
         var known = _round;
-        if (known is not null && PlanHash.Of(known.Run.Job) != PlanHash.Of(offer.Plan))
+        if (known is not null && known.Run.Hash != offer.Job.Hash)
             known = null;
         if (!TryGet(offer.Model, out var weights) || FindFindings(offer.Findings) is not { } findings)
             return null;
@@ -85,7 +81,7 @@ public sealed class ModelCache
             return known;
         if (!TryGet(FindKeptHash(offer), out var kept))
             return null;
-        var run = known?.Run ?? new AnalysisRun(offer.Plan, analyses(offer.Plan));
+        var run = known?.Run ?? AnalysisRun.Open(offer.Job, analyses);
         var state = new State(findings, weights) { Kept = kept, Sums = offer.Id.Round - 1 };
         return _round = run.PlanRound(state, offer.Cohort);
     }

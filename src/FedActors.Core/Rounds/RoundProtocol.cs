@@ -14,16 +14,15 @@ namespace FedActors.Core.Rounds;
 ///   supervisor          aggregator           hospital
 ///      │ ── RoundOffered ────┼────────────────▶ │   with AsksOnly: before a job's first round and before a new grant
 ///      │ ◀───────────────────┼─ Ready, Declined │   nothing is computed or charged until enough hospitals are ready
-///      │ ── RoundOffered ────┼────────────────▶ │   plain sums: from the aggregator, and asks for the first piece too
+///      │ ── RoundOffered ────┼────────────────▶ │
 ///      │ ◀───────────────────┼ Queued, Declined │
-///      │ ◀───────────────────┼───── UpdateReady │   secure sums only; SecureAggregationProtocol follows
-///      │                     │ ◀─ UpdateChunk ─ │   ×n: plain sums only; masked vectors go as MaskedChunk
-///      │                     │ UploadRequested▶ │   credit for so many pieces, from an offset
-///      │                     │ ─ SumPublished ▶ │   secure sums only: the hospital computes the next model
-///      │ ◀─── SumApplied ─── │ ◀── SumApplied ─ │   and has journaled the model's hash
+///      │ ◀───────────────────┼───── UpdateReady │   SecureAggregationProtocol follows
+///      │                     │ UploadRequested▶ │   credit for so many pieces of the masked vector, from an offset
+///      │                     │ ─ SumPublished ▶ │   the hospital computes the next state
+///      │ ◀─── SumApplied ─── │ ◀── SumApplied ─ │   and has journaled its hash
 ///      │ ── RoundClosed ─────┼────────────────▶ │
 /// </code>
-/// With secure sums, a hospital that was absent does not know the round's model. It asks the other hospitals to sign
+/// A hospital that was absent does not know the round's model. It asks the other hospitals to sign
 /// the model. It needs n_c + 1 signatures, where n_c is the number of hospitals that may collude with the hub:
 /// <code>
 ///   supervisor                           hospitals
@@ -41,24 +40,18 @@ public static class RoundProtocol
         RoundId Id { get; }
     }
 
-    /// <summary>
-    /// Supervisor → hospital. Answer the job's next step, or decline. With plain sums, the aggregator sends
-    /// this message, and the hospital may send the first piece of its update at once.
-    /// </summary>
+    /// <summary>Supervisor → hospital. Answer the job's next step, or decline.</summary>
+    /// <param name="Model">SHA-256 of the state's weights; default if it has none.</param>
     /// <param name="Cohort">The invited hospitals, sorted.</param>
-    /// <param name="LastIncluded">For a job whose hospitals keep a state: the last committed round with this hospital's
-    /// update; 0 if there is none.</param>
-    public sealed record RoundOffered(
-        RoundId Id, JobPlan Plan, Digest PlanHash, Digest Model, ImmutableArray<HospitalId> Cohort,
-        int LastIncluded = 0) : IRoundMessage
+    public sealed record RoundOffered(RoundId Id, CompiledJob Job, Digest Model, ImmutableArray<HospitalId> Cohort)
+        : IRoundMessage
     {
         /// <summary>For a job with noise: the newest heads of the hospital's ledgers that the hub knows. The hospital's
         /// own ledger must contain them. Before <see cref="To"/>, the heads of all hospitals.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
 
-        /// <summary>For a secure sum: the hash of the keys of the hub and the cohort. Null for a plain
-        /// sum.</summary>
-        public Digest? Roster { get; init; }
+        /// <summary>The hash of the keys of the hub and the cohort.</summary>
+        public Digest Roster { get; init; }
 
         /// <summary>SHA-256 of the job's findings; default if there are none. They and the model are the state, from
         /// which the hospital derives the question.</summary>
@@ -69,12 +62,11 @@ public static class RoundProtocol
         public bool AsksOnly { get; init; }
 
         /// <summary>The offer for one hospital.</summary>
-        public RoundOffered To(HospitalId hospital, ImmutableDictionary<HospitalId, int> lastIncluded)
+        public RoundOffered To(HospitalId hospital)
         {
-            var last = lastIncluded.GetValueOrDefault(hospital, LastIncluded);
-            return last == LastIncluded && Ledgers.IsEmpty
-                ? this
-                : this with { LastIncluded = last, Ledgers = Ledgers.RemoveAll(head => head.Hospital != hospital) };
+            if (Ledgers.IsEmpty)
+                return this;
+            return this with { Ledgers = Ledgers.RemoveAll(head => head.Hospital != hospital) };
         }
     }
 
@@ -87,7 +79,7 @@ public static class RoundProtocol
     /// when the program starts. So the round does not wait for a hospital that has lost its queue.</summary>
     public sealed record Queued(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
 
-    /// <summary>Hospital → supervisor, with secure sums. Its update is ready to be masked.</summary>
+    /// <summary>Hospital → supervisor. Its update is ready to be masked.</summary>
     public sealed record UpdateReady(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
 
     /// <summary>Hospital → supervisor. No update of this hospital will come in this attempt.</summary>
@@ -105,7 +97,7 @@ public static class RoundProtocol
     /// </summary>
     public sealed record UploadRequested(RoundId Id, long FromOffset, int Credit) : IRoundMessage
     {
-        /// <summary>With secure sums: the session of the requested masked vector. Else null.</summary>
+        /// <summary>The session of the requested vector; null for the current one.</summary>
         public Digest? Session { get; init; }
 
         /// <summary>The length of the whole update in bytes.</summary>
@@ -114,22 +106,6 @@ public static class RoundProtocol
         /// <summary>The SHA-256 of the whole update. A hospital on another node sends the bytes as a file of this
         /// name.</summary>
         public Digest? File { get; init; }
-    }
-
-    /// <summary>Hospital → aggregator. A piece of the encoded update.</summary>
-    /// <param name="Total">Bytes of the whole update.</param>
-    /// <param name="Content">SHA-256 of the whole update. Default for an update of a single piece within one process,
-    /// where no bytes can be lost. Over a network, it is set as in <see cref="Announced"/>.</param>
-    /// <param name="Bytes">At most <see cref="ChunkBytes"/>. Within one process, the hospital keeps the
-    /// memory and reuses it after the round is closed.</param>
-    /// <param name="Ledger">With the first piece in a job with noise: the head of the hospital's
-    /// privacy ledger.</param>
-    public sealed record UpdateChunk(
-        RoundId Id, HospitalId Hospital, long Offset, long Total, Digest Content, ByteString Bytes,
-        SignedLedgerHead? Ledger = null) : IRoundMessage, IFromHospital
-    {
-        /// <summary>The same piece, with the SHA-256 that every hub requires.</summary>
-        public UpdateChunk Announced() => Content == default ? this with { Content = Digest.Of(Bytes.Span) } : this;
     }
 
     /// <summary>Aggregator → hospital, after the session's Result. The open sum, from
@@ -164,15 +140,9 @@ public static class RoundProtocol
     public sealed record ModelProven(
         RoundId Id, ModelClaim Claim, ImmutableArray<SurvivorSignature> Signatures) : IRoundMessage;
 
-    /// <summary>Supervisor → hospital. The attempt is over, and the hospital may delete what it stored. With plain sums
-    /// in one process, the aggregator sends this as soon as it has the update.</summary>
-    /// <param name="Committed">The new model; null if none is committed yet.</param>
-    public sealed record RoundClosed(RoundId Id, Digest? Committed) : IRoundMessage
-    {
-        /// <summary>For a job with noise and plain sums: the heads of the ledgers that this hospital watches. The
-        /// hospital remembers them. In a secure session, the hospitals' keys carry the heads.</summary>
-        public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
-    }
+    /// <summary>Supervisor → hospital. The attempt is over, and the hospital may delete what it stored.</summary>
+    /// <param name="Committed">The new model; null if none is committed.</param>
+    public sealed record RoundClosed(RoundId Id, Digest? Committed) : IRoundMessage;
 
     /// <summary>Coordinator → hospital. The job has ended or pauses. The hospital may free its patients, its program
     /// and its stored messages.</summary>
@@ -215,7 +185,7 @@ public enum DropReason
     /// number of the reason.</summary>
     PrivacyRefused = 8,
 
-    /// <summary>The hospital could not write its state or its release record, so it sends no update.</summary>
+    /// <summary>The hospital could not write its release record, so it sends no update.</summary>
     StateNotKept = 9,
 
     /// <summary>An unexpected error in a step that does not see patients.</summary>

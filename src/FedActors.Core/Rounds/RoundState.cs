@@ -15,13 +15,13 @@ public sealed record RoundState
     private const int ReasonsTold = 5;
     private const int HospitalsTold = 10;
 
-    private RoundState(RoundId id, CohortPlan rules) => (Id, Rules) = (id, rules);
+    private RoundState(RoundId id, CohortRules rules) => (Id, Rules) = (id, rules);
 
-    public static RoundState Before(RoundId id, CohortPlan rules) => new(id, rules);
+    public static RoundState Before(RoundId id, CohortRules rules) => new(id, rules);
 
     public RoundId Id { get; }
 
-    public CohortPlan Rules { get; }
+    public CohortRules Rules { get; }
 
     public RoundPhase Phase { get; private init; } = RoundPhase.NotOpened;
 
@@ -36,6 +36,9 @@ public sealed record RoundState
     /// <summary>The invited hospitals, sorted.</summary>
     public ImmutableArray<HospitalId> Cohort { get; private init; } = [];
 
+    /// <summary>The shape of the sum for <see cref="Cohort"/>; null until the round is open.</summary>
+    public SumShape? Shape { get; private init; }
+
     /// <summary>The hospitals in the sum, sorted; empty until the set is fixed.</summary>
     public ImmutableArray<HospitalId> Survivors { get; private init; } = [];
 
@@ -48,7 +51,7 @@ public sealed record RoundState
         ImmutableSortedDictionary<HospitalId, Dropout>.Empty;
 
     /// <summary>The sets that the secure session has fixed so far. U1 holds the hospitals that sent keys. U2 holds the
-    /// hospitals that sent shares. Empty with plain sums.</summary>
+    /// hospitals that sent shares.</summary>
     public ImmutableArray<AggregationEvent> Session { get; private init; } = [];
 
     /// <summary>The running sum's blob, once it is durable.</summary>
@@ -64,7 +67,7 @@ public sealed record RoundState
     /// agrees, writes nothing and keeps the first cohort.
     /// </summary>
     public Decision<RoundEvent> DecideOpen(
-        Digest planHash, Digest model, ImmutableArray<HospitalId> cohort, DateTimeOffset now)
+        Digest planHash, Digest model, ImmutableArray<HospitalId> cohort, SumShape shape, DateTimeOffset now)
     {
         if (Phase != RoundPhase.NotOpened)
             return planHash == PlanHash && model == Model
@@ -73,7 +76,7 @@ public sealed record RoundState
         if (ShortOf(cohort) is { } shortage)
             return Decision<RoundEvent>.Accept(new RoundEvent.Aborted(now, shortage.Number, shortage.Reason, []));
         var deadline = now + Rules.Deadline;
-        return Decision<RoundEvent>.Accept(new RoundEvent.Opened(now, Id, planHash, model, cohort, deadline));
+        return Decision<RoundEvent>.Accept(new RoundEvent.Opened(now, Id, planHash, model, cohort, shape, deadline));
     }
 
     /// <summary>Marks a hospital as dropped out. This is not journaled at once, but together with the survivor set or
@@ -133,7 +136,7 @@ public sealed record RoundState
     public Decision<RoundEvent> DecideSurvivors(
         ImmutableArray<HospitalId> complete, Digest accumulator, long bytesUp, DateTimeOffset now)
     {
-        if (Phase is not (RoundPhase.Training or RoundPhase.MaskedInput))
+        if (Phase != RoundPhase.MaskedInput)
             return Decision<RoundEvent>.Reject($"Round {Id} is in {Phase}: its survivor set cannot be fixed.");
         var survivors = HospitalSet.IsSorted(complete) ? complete : complete.Sort();
         if (!HospitalSet.IsSorted(survivors) || !HospitalSet.IsSubset(survivors, Cohort))
@@ -152,18 +155,6 @@ public sealed record RoundState
             ? Decision<RoundEvent>.Accept(Aborted(now, shortage, Missing(trained)))
             : Decision<RoundEvent>.Accept();
 
-    /// <summary>The sum is open. Aborts if it covers fewer patients than the rules require.</summary>
-    /// <param name="totalWeight">Omega: the total weight in the sum.</param>
-    /// <param name="patients">Training patients of the whole federation. The plan holds this public number.</param>
-    public Decision<RoundEvent> DecideShare(long totalWeight, long patients, DateTimeOffset now)
-    {
-        if (totalWeight >= Rules.MinimumSampleShare * patients)
-            return Decision<RoundEvent>.Accept();
-        var reason = $"The survivors hold {(double)totalWeight / patients:P1} of the patients, "
-            + $"the job asks for {Rules.MinimumSampleShare:P1}.";
-        return Decision<RoundEvent>.Accept(Aborted(now, (FaultNumber.TooFewHospitals, reason), [.. Dropped.Values]));
-    }
-
     /// <summary>Fixes U1 or U2 of the secure session. The set must be durable before the hub announces it.</summary>
     public Decision<RoundEvent> DecideSession(AggregationEvent fixedSet, DateTimeOffset now) => (Phase, fixedSet) switch
     {
@@ -181,7 +172,8 @@ public sealed record RoundState
     public RoundState Reach(RoundPhase phase) => (Phase, phase) switch
     {
         (RoundPhase.Training, RoundPhase.AdvertiseKeys) or (RoundPhase.Consistency, RoundPhase.Unmask)
-            or (RoundPhase.Consistency or RoundPhase.Unmask, RoundPhase.Commit) => this with { Phase = phase },
+            or (not (RoundPhase.NotOpened or RoundPhase.Training or RoundPhase.Aborted), RoundPhase.Commit) =>
+            this with { Phase = phase },
         _ => this,
     };
 
@@ -202,12 +194,13 @@ public sealed record RoundState
             PlanHash = e.PlanHash,
             Model = e.Model,
             Cohort = e.Cohort,
+            Shape = e.Shape,
         },
         (RoundPhase.Training or RoundPhase.AdvertiseKeys, RoundEvent.KeysFixed e) =>
             this with { Phase = RoundPhase.ShareKeys, Session = Session.Add(e.Keys) },
         (RoundPhase.ShareKeys, RoundEvent.SharesFixed e) =>
             this with { Phase = RoundPhase.MaskedInput, Session = Session.Add(e.Shares) },
-        (RoundPhase.Training or RoundPhase.MaskedInput, RoundEvent.SurvivorSetFixed e) => this with
+        (RoundPhase.MaskedInput, RoundEvent.SurvivorSetFixed e) => this with
         {
             Phase = RoundPhase.Consistency,
             Survivors = e.Survivors,

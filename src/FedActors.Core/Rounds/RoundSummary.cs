@@ -7,59 +7,64 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>The parts of a result that follow from the plan and the committed rounds, whatever the analysis.</summary>
-public static class RoundSummary
+/// <summary>The parts of a result that follow from the job and its committed rounds, whatever the analysis.</summary>
+/// <param name="quorum">For an exact job, with all its hospitals.</param>
+public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<RoundRecord> rounds)
 {
     private const int MostNamed = 10;
 
-    /// <summary>The result before an analysis adds its findings.</summary>
-    public static JobResult Begin(JobPlan job, IReadOnlyList<RoundRecord> rounds) =>
-        new(job.ShortName, job.Analysis, ListHospitals(rounds)) { MinimumCount = job.MinimumCount, Plan = job };
+    private JobContext Job => run.Job;
 
-    /// <summary>Adds the hospitals of each step, the privacy, the training curve and their warnings.</summary>
-    public static JobResult Complete(JobResult result, IReadOnlyList<RoundRecord> rounds)
+    /// <summary>The most hospitals that a round has invited. Only rounds of training count, if the job has any.
+    /// </summary>
+    /// <param name="rounds">At least one.</param>
+    public static int CountInvited(IReadOnlyList<RoundRecord> rounds)
     {
-        result = WarnOfReversedRanks(result);
+        var hasIterations = rounds.Any(round => round.Iteration > 0);
+        var counted = rounds.Where(round => round.Iteration > 0 || !hasIterations);
+        return counted.Max(round => round.Included.Length + round.Dropped.Length);
+    }
+
+    /// <summary>In how many of these rounds each hospital took part.</summary>
+    public static Dictionary<string, int> CountRounds(IEnumerable<RoundRecord> rounds) =>
+        rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
+
+    /// <summary>The result before an analysis adds its findings.</summary>
+    public JobResult Begin() =>
+        new(Job.ShortName, Job.Settings.Analysis, ListHospitals(rounds)) { MinimumCount = Job.MinimumCount };
+
+    /// <summary>Adds the hospitals of each step, the protection of the sums, and warnings of absent hospitals.
+    /// </summary>
+    public JobResult Complete(JobResult result)
+    {
         if (rounds.Count == 0)
             return result;
-        var plan = result.Plan!;
-        var iterations = RoundRecord.ListIterations(rounds);
-        var cohort = (iterations.IsEmpty ? rounds : iterations).Max(one => one.Included.Length + one.Dropped.Length);
+
+        var invited = CountInvited(rounds);
         var steps = rounds.GroupBy(round => round.Step).ToList();
         result = result with
         {
             Steps = [.. steps.Select(step => new StepHospitals(step.Key, step.Count(), ListHospitals(step)))],
-            Privacy = DescribePrivacy(plan, cohort),
-            SecureAggregation = DescribeSecurity(plan, cohort),
+            Privacy = DescribePrivacy(invited),
+            SecureAggregation = DescribeSecurity(invited),
         };
         foreach (var step in steps)
             result = WarnOfAbsences(result, [.. step]);
-        return iterations.IsEmpty ? result : AddTraining(result, iterations, cohort);
+        return result;
     }
 
     /// <summary>Names the members that no round has invited, because they were suspended or away.</summary>
-    public static JobResult WarnOfUninvited(
-        JobResult result, IReadOnlyList<RoundRecord> rounds, ImmutableArray<HospitalId> members)
+    public JobResult WarnOfUninvited(JobResult result, ImmutableArray<HospitalId> members)
     {
         var dropped = rounds.SelectMany(round => round.Dropped).Select(drop => drop.Hospital);
         var uninvited = members.Except(dropped).Select(member => $"{member}").Except(result.Hospitals).ToHashSet();
+
         // A job that draws a share of the hospitals does not expect all of them.
-        if (uninvited.Count == 0 || result.Plan!.Cohort.Fraction < 1)
+        if (uninvited.Count == 0 || quorum.Cohort.Fraction < 1)
             return result;
         return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these hospitals: "
             + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
             + "not approved it.");
-    }
-
-    private static JobResult WarnOfReversedRanks(JobResult result)
-    {
-        var interval = result.Metrics?.AurocInterval ?? result.Metrics?.MacroAurocInterval;
-        var name = interval is null ? "C-index" : "AUROC";
-        if ((interval ?? result.Metrics?.CIndexInterval) is not { High: < 0.5 })
-            return result;
-        return result.Warn(FaultNumber.ModelDoubtful, $"The whole interval of the {name} lies below 0.5, so the "
-            + "predictions rank the patients worse than chance. Check which value of the outcome is the event, the "
-            + "sign of the prediction, and the coding of the inputs.");
     }
 
     private static string NameSome(HashSet<string> hospitals)
@@ -71,93 +76,50 @@ public static class RoundSummary
     private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
         [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];
 
-    private static Dictionary<string, int> CountRounds(IEnumerable<RoundRecord> rounds) =>
-        rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
-
-    private static JobResult WarnOfAbsences(JobResult result, List<RoundRecord> step)
+    private JobResult WarnOfAbsences(JobResult result, List<RoundRecord> step)
     {
         var included = CountRounds(step);
         var absent = step.SelectMany(round => round.Dropped).Select(drop => $"{drop.Hospital}").ToHashSet();
-        var invitesAll = step[0].Iteration == 0 || result.Plan!.Cohort.Fraction == 1;
+        var invitesAll = step[0].Iteration == 0 || quorum.Cohort.Fraction == 1;
         if (invitesAll)
             absent.UnionWith(result.Hospitals.Where(hospital => included.GetValueOrDefault(hospital) < step.Count));
         if (absent.Count == 0)
             return result;
+
         var names = NameSome(absent);
-        var rounds = step.Count == 1 ? "" : "rounds of ";
-        return result.Warn(FaultNumber.HospitalsAbsent, $"These hospitals missed {rounds}the step '{step[0].Step}': "
+        var part = step.Count == 1 ? "" : "rounds of ";
+        return result.Warn(FaultNumber.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
             + $"{names}. Those sums lack their patients. To include them, submit the job under another name.");
     }
 
-    private static JobResult AddTraining(JobResult result, ImmutableArray<RoundRecord> rounds, int cohort)
+    // A step of training may choose a narrower ring, and then says so in its review.
+    private SecureAggregationSummary DescribeSecurity(int invited)
     {
-        var plan = result.Plan!;
-        var algorithm = EnumText.Of(plan.Training.Algorithm);
-        result = result with { Training = new TrainingSummary(algorithm, rounds.Length, plan.Training.L2, plan.Seed) };
-
-        result = result.Add(TraceTraining(plan, rounds));
-        var included = CountRounds(rounds);
-        var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
-        result = result.Add(new ResultTable("participation", ["hospital", "rounds"], [.. rows]));
-
-        foreach (var fault in TrainingCheck.ListWarnings(plan, rounds))
-            result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
-        if (plan.Privacy.Mode == PrivacyMode.Off)
-            return result;
-        foreach (var warning in JobPrivacy.Warnings(plan, cohort))
-            result = result.Warn(FaultNumber.NoiseCaveat, warning);
-        return result;
+        var limits = quorum.ChooseThresholds(invited);
+        return new SecureAggregationSummary(
+            Enabled: true, limits.Quorum, RingBits: 64, limits.ToleratedDropouts, limits.Corrupt);
     }
 
-    // A round measures the model that it starts from. All points have the same metric: the first declared one that has
-    // a value, under its own name, or else the first metric of the target.
-    private static ResultCurve TraceTraining(JobPlan plan, ImmutableArray<RoundRecord> rounds)
+    private ResultPrivacy DescribePrivacy(int invited)
     {
-        var declared = plan.Evaluation.Metrics
-            .FirstOrDefault(metric => rounds.Any(round => round.ByHospitals?.FindOwn(metric) is not null));
-        var shown = declared ?? ModelRules.MetricsOf(plan.Model.Outcome).FirstOrDefault(Metric.Auto);
-        var points = rounds.Where(round => double.IsFinite(round.Loss) || round.ByHospitals is not null)
-            .Select(double[] (round) => [round.Iteration - 1, round.Loss, round.ByHospitals?.Of(shown) ?? double.NaN]);
-        return new ResultCurve("training", ["round", "loss", declared?.Name ?? "metric"], [.. points]);
-    }
-
-    private static SecureAggregationSummary DescribeSecurity(JobPlan plan, int cohort)
-    {
-        var bits = RoundCode.ChooseRingBits(plan, cohort);
-        if (!plan.SecureAggregation.Enabled || cohort < RoundCode.LeastCohort(plan, cohort))
-            return new SecureAggregationSummary(false, 0, bits, 0, 0);
-        var limits = RoundCode.ChooseThresholds(plan, cohort);
-        return new SecureAggregationSummary(true, limits.Quorum, bits, limits.ToleratedDropouts, limits.Corrupt);
-    }
-
-    private static ResultPrivacy DescribePrivacy(JobPlan plan, int cohort)
-    {
-        var privacy = plan.Privacy;
-        var described = new ResultPrivacy(EnumText.Of(privacy.Mode));
-        if (privacy.Mode == PrivacyMode.Off)
+        var described = new ResultPrivacy(EnumText.Of(Job.Privacy.Mode));
+        if (run.Limits.Noise is not [var first, ..])
             return described;
-        var terms = JobPrivacy.Terms(plan, cohort);
-        var cost = JobPrivacy.AddUpCost(plan, terms);
+
+        var cost = run.Price(invited);
+        var caveat = Job.Terms.EarlierJob is { } earlier
+            ? $"Epsilon does not cover the model of '{earlier}', from which this job started."
+            : "";
         return described with
         {
             Epsilon = cost.Epsilon,
             Delta = cost.Delta,
-            NoiseMultiplier = JobPrivacy.NoiseMultiplier(plan),
-            SamplingRate = privacy.SamplingRate,
-            Releases = terms.Releases,
-            Shares = JobPrivacy.GridOf(plan, cohort).Shares,
-            EvaluationShare = privacy.EvaluationShare,
-            Caveat = string.Join(' ', ListCaveats(plan)),
+            NoiseMultiplier = first.Multiplier,
+            SamplingRate = first.Privacy.SamplingRate,
+            Releases = first.Releases,
+            Shares = first.ChooseGrid(invited).Shares,
+            EvaluationShare = Job.Privacy.EvaluationShare,
+            Caveat = caveat,
         };
-    }
-
-    private static IEnumerable<string> ListCaveats(JobPlan plan)
-    {
-        if (plan.Privacy.Declared)
-            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
-        if (plan.Privacy.Groups is not null)
-            yield return "Where a node cannot isolate the training program, epsilon relies on that program.";
-        if (plan.StartFrom is { } earlier)
-            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started.";
     }
 }

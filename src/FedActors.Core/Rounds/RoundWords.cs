@@ -48,7 +48,7 @@ public static class RoundWords
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason. " + AskAgain),
         DropReason.NotApproved => ("It has not approved this job, or it has left the study.",
             "'study show' gives each hospital's answer. Ask its data officer."),
-        DropReason.StateNotKept => ("It could not save its state for this round, so it sent no update.",
+        DropReason.StateNotKept => ("It could not write its release record, so it sent no update.",
             "Check the free space and the permissions of its data folder."),
         DropReason.Failed => ("An unexpected error happened at the hospital.",
             "Report the error (FA-9001) from its log. The next round asks the hospital again."),

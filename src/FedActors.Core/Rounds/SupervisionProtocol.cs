@@ -15,14 +15,13 @@ namespace FedActors.Core.Rounds;
 /// <code>
 ///   coordinator          supervisor                   aggregator
 ///      │ ── OpenRound ──────▶ │                            │   the round is durable; hospitals are invited
-///      │                      │ ── BeginCollecting ──────▶ │   plain sums
-///      │                      │ ── BeginSession ─────────▶ │   secure sums, once updates are ready
+///      │                      │ ── BeginSession ─────────▶ │   once the vectors are ready
 ///      │                      │ ◀─────── SessionAdvanced ─ │   ×2: make U1, U2 durable
 ///      │                      │ ── SessionDurable ───────▶ │
-///      │                      │ ── GiveUp, EndCollecting ▶ │   a hospital declined; the deadline passed
+///      │                      │ ── GiveUp ───────────────▶ │   a hospital has left
 ///      │                      │ ◀─────── CollectionEnded ─ │   U3, with the running sum
 ///      │                      │ ── OpenSum ──────────────▶ │   both are durable
-///      │                      │ ◀────────── SharesWanted ─ │   secure sums: a quorum signed the survivors
+///      │                      │ ◀────────── SharesWanted ─ │   a quorum signed the survivors
 ///      │                      │ ◀─ SumOpened, SumRefused ─ │
 ///      │                      │ ◀──────── AggregatorLost ─ │   its node is gone: another aggregator continues
 ///      │ ◀─ RoundEnded/Failed │                            │
@@ -53,19 +52,17 @@ public static class SupervisionProtocol
     /// <param name="PreviousSum">SHA-256 of the sum that led to the model. In the first round, SHA-256 of an empty
     /// input.</param>
     public sealed record OpenRound(
-        RoundId Id, JobPlan Plan, Digest PlanHash, Digest Model, Digest PreviousSum, ImmutableArray<HospitalId> Cohort)
-        : ISupervisionMessage
+        RoundId Id, CompiledJob Job, Digest Model, Digest PreviousSum, ImmutableArray<HospitalId> Cohort,
+        SumShape Shape) : ISupervisionMessage
     {
         /// <inheritdoc cref="RoundProtocol.RoundOffered.Findings"/>
         public Digest Findings { get; init; }
 
-        /// <summary>The step's rules and number. By default, the round trains the job as it is.</summary>
-        public Step Step { get => field ?? new TrainingStep(Plan, Id.Round); init; }
+        /// <summary>The hash of findings and model together.</summary>
+        public Digest State { get; init; }
 
-        /// <summary>For each hospital, the last committed round with its update. Empty for a job whose hospitals keep
-        /// no state.</summary>
-        public ImmutableDictionary<HospitalId, int> LastIncluded { get; init; } =
-            ImmutableDictionary<HospitalId, int>.Empty;
+        /// <summary>The hash by which hospitals know the job's start weights; null if the job names none.</summary>
+        public Digest? Start { get; init; }
 
         /// <summary>The newest heads of the hospitals' privacy ledgers that the hub knows.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
@@ -79,12 +76,10 @@ public static class SupervisionProtocol
     }
 
     /// <summary>Supervisor → coordinator. The sum is open.</summary>
-    /// <param name="ByHospitals">The hospitals' evaluation of the model at the start of the round; null if there was
-    /// none.</param>
+    /// <param name="Residues">The words of the sum.</param>
     public sealed record RoundEnded(
-        RoundId Id, DecodedSum Sum, Digest SumHash,
-        ImmutableArray<HospitalId> Survivors, ImmutableArray<Dropout> Dropped,
-        DateTimeOffset OpenedAt, long BytesUp, Metrics? ByHospitals = null) : ISupervisionMessage
+        RoundId Id, ImmutableArray<byte> Residues, Digest SumHash, ImmutableArray<HospitalId> Survivors,
+        ImmutableArray<Dropout> Dropped, DateTimeOffset OpenedAt, long BytesUp) : ISupervisionMessage
     {
         /// <summary>Heads of privacy ledgers that hospitals showed in the attempt, each signed by its
         /// hospital.</summary>
@@ -110,19 +105,6 @@ public static class SupervisionProtocol
     /// or null if the attempt failed.</summary>
     public sealed record CloseRound(RoundId Id, Digest? Committed) : ISupervisionMessage;
 
-    /// <summary>Supervisor → aggregator. Send this offer to its cohort and collect the updates.</summary>
-    /// <param name="LastIncluded">The values of <see cref="OpenRound.LastIncluded"/>, for the offers.</param>
-    public sealed record BeginCollecting(
-        RoundId Id, FixedPointCode Code, RoundProtocol.RoundOffered Offer,
-        ImmutableDictionary<HospitalId, int> LastIncluded) : ISupervisionMessage
-    {
-        /// <summary>The rule that combines single updates; null if they are added.</summary>
-        public RobustPlan? Robust { get; init; }
-
-        /// <summary>Hospitals of the cohort that have dropped out already. They get no offer.</summary>
-        public ImmutableArray<HospitalId> Skipped { get; init; } = [];
-    }
-
     /// <summary>Supervisor → aggregator. Open a secure session, or continue the one in
     /// <paramref name="Journal"/>.</summary>
     /// <param name="Trained">Hospitals whose update is ready. The session does not wait for others.</param>
@@ -136,8 +118,8 @@ public static class SupervisionProtocol
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
     }
 
-    /// <summary>Aggregator → supervisor. Heads of privacy ledgers that came with updates,
-    /// or with a report of another hospital.</summary>
+    /// <summary>Aggregator → supervisor. A hospital has reported that the ledger of another one is
+    /// behind these heads.</summary>
     public sealed record LedgersShown(RoundId Id, ImmutableArray<SignedLedgerHead> Heads) : ISessionMessage;
 
     /// <summary>Aggregator → supervisor. Make U1 or U2 durable before the hospitals learn of it.</summary>
@@ -162,9 +144,6 @@ public static class SupervisionProtocol
         public bool IsValid() => RoundId.IsValid(Id) && HospitalId.IsValid($"{Hospital}");
     }
 
-    /// <summary>Supervisor → aggregator. Accept no more updates, and report the sum.</summary>
-    public sealed record EndCollecting(RoundId Id) : ISupervisionMessage;
-
     /// <summary>Aggregator → supervisor. This hospital dropped out of the attempt.</summary>
     public sealed record HospitalOut(RoundId Id, HospitalId Hospital, DropReason Reason, string Detail)
         : IControlMessage
@@ -185,15 +164,15 @@ public static class SupervisionProtocol
         RoundId Id, ImmutableArray<HospitalId> Complete, ImmutableArray<byte> Accumulator, Digest Name,
         long BytesReceived) : ISessionMessage;
 
-    /// <summary>Supervisor → aggregator. The survivor set is durable. Open this running
-    /// sum.</summary>
-    /// <param name="IsRobust">Whether the bytes are the result of a robust rule, not a sum.</param>
-    public sealed record OpenSum(
-        RoundId Id, FixedPointCode Code, ImmutableArray<byte> Accumulator, ImmutableArray<HospitalId> Survivors,
-        bool IsRobust = false) : ISupervisionMessage;
+    /// <summary>Supervisor → aggregator. The survivor set and the running sum are durable. Open the sum.</summary>
+    public sealed record OpenSum(RoundId Id) : ISupervisionMessage;
 
     /// <summary>Aggregator → supervisor.</summary>
-    public sealed record SumOpened(RoundId Id, DecodedSum Sum, Digest SumHash) : ISupervisionMessage;
+    /// <param name="Residues">The words of the sum.</param>
+    /// <param name="Survivors">The hospitals whose vectors are in it, sorted.</param>
+    public sealed record SumOpened(
+        RoundId Id, ImmutableArray<byte> Residues, Digest SumHash, ImmutableArray<HospitalId> Survivors)
+        : ISupervisionMessage;
 
     /// <summary>Aggregator → supervisor. There is no sum. Either it failed its check and is not published,
     /// or too few hospitals are left to open it.</summary>

@@ -3,57 +3,20 @@ using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Rounds;
 
-/// <summary>
-/// A hospital's limits on the settings that shape its update. Without limits, the hub could choose settings that make
-/// an update reveal more about patients than training needs.
+/// <summary>A hospital's limits on what a job may compute and publish. They hold with and without a policy file.
 /// </summary>
-/// <param name="Algorithms">The allowed algorithms.</param>
-/// <param name="MinimumRange">The smallest <see cref="SecureAggregationPlan.Range"/>.</param>
-/// <param name="MinimumRangePerPath">The smallest range divided by steps times their length. A smaller range shortens
-/// nearly every update to the same size, and a sum of such updates tells the signs of single hospitals.</param>
-/// <param name="MaximumLearningRate">The largest learning rate.</param>
-/// <param name="MaximumLocalSteps">The most local steps in a round.</param>
-/// <param name="MaximumL2PerPatient">Largest l2 divided by all training patients of the job: the weight decay of a
-/// step.</param>
-/// <param name="MaximumProximalMu">The largest weight of the proximal term of FedProx.</param>
-/// <param name="MinimumBatchSize">The fewest patients in a step, if the job sets a number.</param>
-/// <param name="MaximumWeights">The largest number of weights in a model.</param>
-/// <param name="MinimumWeightCap">The smallest <see cref="SecureAggregationPlan.WeightCap"/> of secure sums without
-/// noise. A hospital evaluates a model on no more patients than the cap, and figures over a few patients tell each
-/// one's values.</param>
-public sealed record UpdateLimits(
-    ImmutableArray<Algorithm> Algorithms,
-    double MinimumRange,
-    double MinimumRangePerPath,
-    double MaximumLearningRate,
-    long MaximumLocalSteps,
-    double MaximumL2PerPatient,
-    double MaximumProximalMu,
-    long MinimumBatchSize,
-    long MaximumWeights,
-    long MinimumWeightCap)
+/// <param name="Training">The limits on the settings that shape an update.</param>
+public sealed record UpdateLimits(TrainingLimits Training)
 {
-    /// <summary>Whether the hospital takes part in a job that <see cref="JobPlan.TrainsWithoutNoise"/>.</summary>
+    /// <summary>Whether the hospital takes part in a job that <see cref="Disclosure.CanHoldRows"/>.</summary>
     public bool AllowsTrainingWithoutNoise { get; init; }
 
-    /// <summary>The smallest <see cref="JobPlan.MinimumCount"/>.</summary>
+    /// <summary>The smallest <see cref="JobSettings.MinimumCount"/>.</summary>
     public long MinimumCount { get; init; } = 5;
 
-    /// <summary>The largest <see cref="Studies.Disclosure.MostCells"/>.</summary>
+    /// <summary>The largest <see cref="Disclosure.MostCells"/>.</summary>
     public long MaximumCells { get; init; } = 10_000;
 
-    /// <summary>The smallest <see cref="Studies.Disclosure.PatientsPerCoefficient"/>.</summary>
+    /// <summary>The smallest <see cref="Disclosure.PatientsPerCoefficient"/>.</summary>
     public long PatientsPerCoefficient { get; init; } = 3;
-
-    /// <summary>The number of weights of the model in a plan. This does not create the model, which may be
-    /// huge.</summary>
-    public static double WeightsOf(ModelPlan model)
-    {
-        if (model.Network.Length > 0)
-            return model.Layout.Length;
-        var (weights, inputs) = (0.0, (double)model.Features.Length);
-        foreach (var outputs in (int[])[.. model.Hidden, Math.Max(1, model.Classes.Length)])
-            (weights, inputs) = (weights + (inputs + 1) * outputs, outputs);
-        return weights;
-    }
 }

@@ -56,10 +56,10 @@ public sealed record MaskingLedger
 
     /// <summary>Sessions that are over when the hub offers an attempt: all of its job, except the session of that
     /// attempt.</summary>
-    /// <param name="task">The hash of the step's plan.</param>
-    public IEnumerable<Digest> SessionsBefore(RoundId offered, Digest task) => ListSessions(offered.Job)
+    /// <param name="training">As <see cref="RoundSpec.Training"/>.</param>
+    public IEnumerable<Digest> SessionsBefore(RoundId offered, Digest training) => ListSessions(offered.Job)
         .Where(session => Open[session].Masked.Spec is var spec
-            && (spec.Task, spec.Round, spec.Attempt) != (task, offered.Round, offered.Attempt));
+            && (spec.Training, spec.Round, spec.Attempt) != (training, offered.Round, offered.Attempt));
 
     /// <summary>The event that restores this ledger.</summary>
     public MaskingEvent.Snapshot ToSnapshot()

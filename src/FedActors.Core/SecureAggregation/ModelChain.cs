@@ -17,7 +17,7 @@ namespace FedActors.Core.SecureAggregation;
 /// <param name="Training">Identifies the plan, like <see cref="RoundSpec.Training"/>. Default for a start, which
 /// belongs to no plan yet.</param>
 /// <param name="Round">The round that trains on the model. 0 for a start.</param>
-/// <param name="Model">SHA-256 of the model. For a start: <see cref="Jobs.JobPlan.NameStart"/>.</param>
+/// <param name="Model">SHA-256 of the model. For a start: the hash by which hospitals know it.</param>
 public sealed record ModelClaim(Digest Training, long Round, Digest Model)
 {
     /// <summary>States that hospitals trained this start together.</summary>

@@ -11,7 +11,7 @@ namespace FedActors.Core.SecureAggregation;
 /// <param name="Attempt">From 1. A new attempt has new keys.</param>
 /// <param name="Roster">Hash of the keys of the hub and the cohort.</param>
 /// <param name="Model">Hash of the model that the updates start from.</param>
-/// <param name="Task">Hash of the plan that hospitals approved.</param>
+/// <param name="Task">Hash of the job's settings.</param>
 /// <param name="PreviousSum">Hash of the sum that led to this model. In the first round, the hash of an empty
 /// input.</param>
 /// <param name="Cohort">The invited hospitals, sorted by id, without duplicates.</param>

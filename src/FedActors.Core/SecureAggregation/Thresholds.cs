@@ -42,6 +42,15 @@ public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinS
             Math.Max(Math.Max(LeastHospitals, c + 2), Math.Max(quorum, minSurvivors)));
     }
 
+    /// <summary>The thresholds of a round whose sum needs at least <paramref name="least"/> hospitals. A cohort that is
+    /// too small gets thresholds that no session accepts.</summary>
+    public static Thresholds Choose(int invited, int least)
+    {
+        if (invited < LeastHospitals || invited < least)
+            return new Thresholds(invited, Corrupt: 0, Quorum: invited, MinSurvivors: Math.Max(invited, least));
+        return For(invited, minSurvivors: least);
+    }
+
     /// <summary>
     /// Whether these thresholds can be met and are at least as strong as <paramref name="own"/>, for the same number of
     /// hospitals.

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
@@ -11,11 +12,11 @@ namespace FedActors.Core.Studies;
 /// What the analyses of a job have found: at most one record of each type. A later analysis reads the records of
 /// earlier ones. Immutable.
 /// </summary>
-/// <remarks>The bytes hold one line for each record: the name of its type, a space, and JSON. JSON keeps every bit of a
+/// <remarks>The bytes hold one line for each record: its <see cref="FindingAttribute"/> key, a space, and JSON. JSON keeps every bit of a
 /// double. A record must not contain a collection without a fixed order.</remarks>
 public sealed class Findings
 {
-    // No type has this name.
+    // No record has this key.
     private const string KeptModelName = "kept-model";
 
     private static readonly JsonSerializerOptions Json = new()
@@ -61,14 +62,14 @@ public sealed class Findings
 
     /// <summary>The record of this type; null if there is none. Repeated calls return the same object.</summary>
     /// <exception cref="JsonException">The bytes are not such a record.</exception>
-    public T? Find<T>() where T : class => _entries.GetValueOrDefault(typeof(T).Name)?.Read<T>();
+    public T? Find<T>() where T : class => _entries.GetValueOrDefault(Declared<T>.Key)?.Read<T>();
 
     /// <summary>The findings with this record. It replaces an earlier one of its type.</summary>
     public Findings With<T>(T finding) where T : class =>
-        new(_entries.SetItem(typeof(T).Name, new Entry(JsonSerializer.Serialize(finding, Json))));
+        new(_entries.SetItem(Declared<T>.Key, new Entry(JsonSerializer.Serialize(finding, Json))));
 
     /// <summary>The findings without the record of this type.</summary>
-    public Findings Without<T>() where T : class => new(_entries.Remove(typeof(T).Name));
+    public Findings Without<T>() where T : class => new(_entries.Remove(Declared<T>.Key));
 
     /// <summary>The findings with another <see cref="KeptModel"/>.</summary>
     internal Findings WithKeptModel(Digest hash) => hash == default
@@ -80,6 +81,14 @@ public sealed class Findings
         var lines = _entries.Select(entry => $"{entry.Key} {entry.Value.Text}\n");
         var bytes = Encoding.UTF8.GetBytes(string.Concat(lines));
         return (ImmutableCollectionsMarshal.AsImmutableArray(bytes), Digest.Of(bytes));
+    }
+
+    private static class Declared<T>
+    {
+        private static readonly string? DeclaredKey = typeof(T).GetCustomAttribute<FindingAttribute>()?.Key;
+
+        public static string Key => DeclaredKey
+            ?? throw new InvalidOperationException($"Declare a key for {typeof(T).Name} with [Finding].");
     }
 
     // Every reader gets the record from its text. So a node that has restarted sees exactly what the others see.

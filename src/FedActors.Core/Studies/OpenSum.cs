@@ -7,7 +7,7 @@ using FedActors.Core.Jobs;
 namespace FedActors.Core.Studies;
 
 /// <summary>The sum of the hospitals' answers to one step.</summary>
-/// <param name="Decoded">For a <see cref="TrainingStep"/>: the mean update, with its weight and its counts.</param>
+/// <param name="Decoded">The weighted mean of the vectors, with its weight and its counts.</param>
 /// <param name="Code">The code of the sum.</param>
 public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
 {
@@ -18,6 +18,7 @@ public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
 
 /// <summary>The finding that names the hospitals of an exact analysis, from its first sum on.</summary>
 /// <param name="Names">Sorted.</param>
+[Finding("fixed-hospitals")]
 public sealed record FixedHospitals(ImmutableArray<string> Names)
 {
     public ImmutableArray<HospitalId> ToIds() => [.. Names.Select(name => new HospitalId(name))];
@@ -27,6 +28,7 @@ public sealed record FixedHospitals(ImmutableArray<string> Names)
 /// could read each other's share. So each hospital compares their number with its policy.</summary>
 /// <param name="Hospitals">Those that gave a used patient.</param>
 /// <param name="Causes">What has removed the other hospitals, in a sentence. It names no hospital.</param>
+[Finding("remaining-hospitals")]
 public sealed record RemainingHospitals(int Hospitals, string Causes)
 {
     /// <summary>The <c>minimum-cohort</c> of a policy that names none.</summary>
@@ -34,7 +36,7 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
 
     /// <summary>The state with this finding. Each hospital then compares it with its policy.</summary>
     /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
-    public State AddTo(State state, JobPlan job) =>
+    public State AddTo(State state, JobContext job) =>
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
         Check(Math.Min(job.Cohort.Minimum, UsualMinimum)) is { } tooFew
             ? throw new FaultException(ExitCode.Refused, tooFew)

@@ -11,9 +11,6 @@ public enum ResultVerdict
     /// <summary>The hospital computed the same result and the same model from the job's secure sums.</summary>
     Computed = 2,
 
-    /// <summary>The hospital took part. The sums were plain, so only the hub saw them.</summary>
-    PlainSums = 3,
-
     /// <summary>The hospital took part in secure sums, but it did not see the last one.</summary>
     MissedLastSum = 4,
 
@@ -35,7 +32,6 @@ public sealed record ResultAnswer(
     public static string Describe(ResultVerdict verdict) => verdict switch
     {
         ResultVerdict.Computed => "computed this result",
-        ResultVerdict.PlainSums => "took part, and could not check the result, because the sums were plain",
         ResultVerdict.MissedLastSum => "took part, and could not check the result, because it missed the last sum",
         ResultVerdict.Differs => "computed another result than the hub",
         _ => "has not signed",

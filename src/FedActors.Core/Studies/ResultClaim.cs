@@ -11,8 +11,4 @@ public sealed record ResultClaim(SignedStudy Study, SignedJob Job, Digest Result
     /// <summary>Covers the federation, the study, the job, the result and the model.</summary>
     public Digest ComputeHash() => new CanonicalWriter("FA/result/v1")
         .Digest(Study.Federation).Digest(Study.Hash).Digest(Job.ComputeHash()).Digest(Result).Digest(Model).Seal();
-
-    /// <summary>The <see cref="Model"/> of a job that has ended with this state and this result.</summary>
-    public static Digest NameModel(State state, JobResult result) =>
-        result.WeightsSha256 is null ? default : state.Weights.As(result.Plan!.Model.Layout).ParametersHash;
 }

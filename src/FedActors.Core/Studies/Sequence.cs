@@ -18,6 +18,11 @@ public sealed class Sequence : IAnalysis
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
             Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],
             Work = [.. _parts.SelectMany(part => part.Limits.Work)],
+            Method = _parts.Select(part => part.Limits.Method).FirstOrDefault(method => method is not null),
+            Noise = [.. _parts.SelectMany(part => part.Limits.Noise)],
+            CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
+            RunsProgram = _parts.Any(part => part.Limits.RunsProgram),
+            HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
             ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
             PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
             HasArithmetic = _parts.Any(part => part.Limits.HasArithmetic),
@@ -27,6 +32,10 @@ public sealed class Sequence : IAnalysis
     }
 
     public Disclosure Limits { get; }
+
+    public IJobModel? Model => _parts.Select(part => part.Model).FirstOrDefault(model => model is not null);
+
+    public IEnumerable<Fault> FindFaults(int hospitals) => _parts.SelectMany(part => part.FindFaults(hospitals));
 
     public State Start(State before) => Begin(part: 0, before, sumsBefore: 0);
 
@@ -51,6 +60,9 @@ public sealed class Sequence : IAnalysis
     public JobResult Finish(State state, JobResult result) =>
         _parts.Aggregate(result, (soFar, part) => part.Finish(state, soFar));
 
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+        _parts.Aggregate(result, (soFar, part) => part.Review(state, soFar, rounds));
+
     // Starts parts until one has a question.
     private State Begin(int part, State state, int sumsBefore)
     {
@@ -63,5 +75,6 @@ public sealed class Sequence : IAnalysis
         return part == 0 ? state : state.With(new Position(part, sumsBefore));
     }
 
+    [Finding("position")]
     private sealed record Position(int Part, int SumsBefore);
 }

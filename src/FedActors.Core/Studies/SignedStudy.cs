@@ -27,15 +27,18 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     private Digest ComputeHash()
     {
-        var writer = new CanonicalWriter("FA/study/v1").Digest(Federation).Text(Author);
+        var writer = new CanonicalWriter("FA/study/v2").Digest(Federation).Text(Author);
         writer.Text(Plan.Name).Text(Plan.Purpose).Text(Plan.Ethics).Int32(Plan.Ends.DayNumber);
         writer.Hospitals(Plan.Hospitals).Text(Plan.Dataset);
-        foreach (var list in (ImmutableArray<string>[])[Plan.People, Plan.Columns, Plan.Jobs])
+        foreach (var list in (ImmutableArray<string>[])[Plan.People, Plan.Columns])
         {
             writer.Int32(list.Length);
             foreach (var text in list)
                 writer.Text(text);
         }
+        writer.Int32(Plan.Jobs.Length);
+        foreach (var job in Plan.Jobs)
+            job.Terms.WriteTo(writer.Digest(job.Hash));
         if (Plan.Budget is { } budget)
             writer.Double(budget.Epsilon).Double(budget.Delta);
         return writer.Seal();

@@ -7,7 +7,7 @@ namespace FedActors.Core.Studies;
 /// Everything that a job has learnt from its sums. The two parts travel and are stored apart, because a round of
 /// training changes only the weights, and most other rounds change only the findings.
 /// </summary>
-/// <param name="Weights">The model. Read it with <see cref="GlobalModel.As"/>: its bytes say nothing of a layout.</param>
+/// <param name="Weights">The model. Its bytes say nothing of a layout.</param>
 public sealed record State(Findings Findings, GlobalModel Weights)
 {
     /// <summary>No findings and no model.</summary>
@@ -19,6 +19,9 @@ public sealed record State(Findings Findings, GlobalModel Weights)
     /// <summary>The mean loss in the sum just folded, for the round's record; NaN if there is none. It is not stored,
     /// so no question may depend on it.</summary>
     public double Loss { get; init; } = double.NaN;
+
+    /// <summary>What the sum just folded has measured, for the round's record. It is not stored either.</summary>
+    public ImmutableArray<RoundFigure> Figures { get; init; } = [];
 
     /// <summary>The weights of an earlier round that the job may return to; else no model. The findings hold only
     /// their hash: <see cref="Findings.KeptModel"/>.</summary>

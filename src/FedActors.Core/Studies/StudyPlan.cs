@@ -12,12 +12,12 @@ namespace FedActors.Core.Studies;
 /// <param name="Hospitals">Sorted.</param>
 /// <param name="Columns">The columns that jobs may read.
 /// A name that ends with * stands for all names that begin so.</param>
-/// <param name="Jobs">The texts of the planned jobs, each with its dictionary.</param>
+/// <param name="Jobs">The planned jobs, each within this study.</param>
 /// <param name="Budget">What all jobs with noise may cost together; null if the study has no such jobs.</param>
 public sealed record StudyPlan(
     string Name, string Purpose, string Ethics, DateOnly Ends, ImmutableArray<string> People,
-    ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns, ImmutableArray<string> Jobs,
-    PrivacyBudget? Budget = null)
+    ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns,
+    ImmutableArray<CompiledJob> Jobs, PrivacyBudget? Budget = null)
 {
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
     public bool Covers(string column) =>
@@ -26,7 +26,8 @@ public sealed record StudyPlan(
             : column.Equals(own, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
-    public int Length => Jobs.Concat(Columns).Concat(People).Append(Ethics).Sum(text => text.Length);
+    public int Length =>
+        Jobs.Sum(job => job.Length) + Columns.Concat(People).Append(Ethics).Sum(text => text.Length);
 
     public bool HasEnded(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
 }

@@ -635,7 +635,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
             if (_line.Progress is { } progress)
             {
                 if (progress is { Done: { } done, Total: { } total })
-                    task.Progress?.Report(new TrainingProgress(done, total));
+                    task.Progress?.Report(new StepProgress(done, total));
                 if (HasMoved(moved, progress))
                 {
                     moved = progress;

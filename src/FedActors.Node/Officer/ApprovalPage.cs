@@ -249,7 +249,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
                 + "but rates and curves can imply them.";
         if (plan.TrainsWithoutNoise)
             yield return $"  It trains by gradient steps ({EnumText.Of(plan.Training.Algorithm)}). "
-                + PolicyRules.RowsWarning;
+                + Disclosure.RowsWarning;
         if (job.Limits.HasArithmetic)
             yield return "  It computes with columns. Check that no formula is made to single out one patient.";
         if (job.Limits.ShowsHospitals)

@@ -155,7 +155,7 @@ public sealed record StudyReview(
         var names = Planned.Concat(unrefused).Where(job => job.Plan.TrainsWithoutNoise)
             .Select(job => job.Plan.ShortName).Distinct().ToList();
         if (names.Count > 0)
-            yield return $"{PolicyRules.RowsWarning} It is trained by gradient steps without noise, so its readers "
+            yield return $"{Disclosure.RowsWarning} It is trained by gradient steps without noise, so its readers "
                 + $"may recover every row. This applies to job {string.Join(", job ", names)}. If you ever set "
                 + "training-without-noise = allow, each such job that you have approved can run without a further "
                 + "decision.";

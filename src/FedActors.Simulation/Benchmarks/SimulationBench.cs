@@ -48,7 +48,7 @@ public static class SimulationBench
         var plan = new JobPlan(
             "bench", Seed: 1, (long)Rows * hospitals, model,
             new TrainingPlan(Algorithm.FedAvg, rounds, Rows / BatchSize, LearningRate: 0.1, BatchSize, L2: 0),
-            new CohortPlan(hospitals, 1, TimeSpan.FromMinutes(10), [], 0, 1),
+            new CohortRules(hospitals, 1, TimeSpan.FromMinutes(10), [], 0, 1),
             new SecureAggregationPlan(Enabled: false, RingBits: 32, Range: 8, WeightCap: Rows,
                 TimeSpan.FromMinutes(10)),
             new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auto));

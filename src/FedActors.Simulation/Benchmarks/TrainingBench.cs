@@ -44,7 +44,7 @@ public static class TrainingBench
         var plan = new JobPlan(
             "bench", Seed: 1, rows, modelPlan,
             new TrainingPlan(Algorithm.FedAvg, 1, (rows + batch - 1) / batch, Rate, batch, L2: 0),
-            new CohortPlan(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+            new CohortRules(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
             new SecureAggregationPlan(Enabled: false, RingBits: 32, Range: 8, WeightCap: rows, TimeSpan.FromMinutes(1)),
             new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: Noise, SamplingRate: (double)batch / rows),
             new EvaluationPlan(1_000_000, Metric.Auto));

@@ -26,7 +26,7 @@ public sealed class JobSettingsTests
     {
         var unnamed =
             from record in ReferenceFile.Sections.SelectMany(section => section.Records)
-            from one in PlanFields.Of(record)
+            from one in SettingFields.Of(record)
             where one is { Setting: not null, Property.PropertyType.IsEnum: true }
             from Enum value in Enum.GetValues(one.Property.PropertyType)
             where !one.Setting!.Meaning.Contains(EnumText.Of(value))

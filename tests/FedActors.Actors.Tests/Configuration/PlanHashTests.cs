@@ -25,7 +25,7 @@ public sealed class PlanHashTests
     // One copy of the record for each property, also of the records within it.
     private static IEnumerable<Change> ChangeEach(object record)
     {
-        foreach (var property in PlanFields.Of(record.GetType()).Select(field => field.Property))
+        foreach (var property in SettingFields.Of(record.GetType()).Select(field => field.Property))
         {
             var value = property.GetValue(record);
             var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;

@@ -15,7 +15,7 @@ internal static class ReferenceFile
         ("job {", [typeof(JobPlan)]),
         ("  model {", [typeof(ModelPlan), typeof(NetworkPlan)]),
         ("  training {", [typeof(TrainingPlan), typeof(ServerPlan), typeof(RobustPlan)]),
-        ("  cohort {", [typeof(CohortPlan)]),
+        ("  cohort {", [typeof(CohortRules)]),
         ("  secure-aggregation {", [typeof(SecureAggregationPlan)]),
         ("  privacy {", [typeof(PrivacyPlan)]),
         ("  evaluation {", [typeof(EvaluationPlan)]),
@@ -41,10 +41,10 @@ internal static class ReferenceFile
     /// <summary>The meaning, key and default of each setting of a record.</summary>
     public static IEnumerable<string> LinesOf(Type record, string indent)
     {
-        var constructor = PlanFields.ConstructorOf(record);
+        var constructor = SettingFields.ConstructorOf(record);
         var declared = constructor.Invoke(
             [.. constructor.GetParameters().Select(one => one.HasDefaultValue ? one.DefaultValue : null)]);
-        foreach (var field in PlanFields.Of(record))
+        foreach (var field in SettingFields.Of(record))
         {
             if (field.Setting is not { } setting)
                 continue;

@@ -17,7 +17,7 @@ public class NoisyStatisticsTests
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] },
         ], new TargetPlan()).In(new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing }),
         new TrainingPlan(Algorithm.Sum, 1, 1, 1, null, 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
 

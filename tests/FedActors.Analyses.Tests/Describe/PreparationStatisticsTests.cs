@@ -17,7 +17,7 @@ public class PreparationStatisticsTests
     private static readonly JobPlan Plan = new(
         "job", 1, 0, new ModelPlan(ModelKind.LogisticRegression, []),
         new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 32, 8, WeightCap: 40, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auto));
 

@@ -245,7 +245,7 @@ public sealed class ExactFitTests
             Classes = outcome == OutcomeKind.Class ? ["0", "1", "2"] : [],
         };
         var minute = TimeSpan.FromMinutes(1);
-        return new JobPlan("fit", 1, 0, model, training, new CohortPlan(1, 1, minute, [], 0, 1),
+        return new JobPlan("fit", 1, 0, model, training, new CohortRules(1, 1, minute, [], 0, 1),
             new SecureAggregationPlan(false, 64, 8, WeightCap: 1, minute), new PrivacyPlan(PrivacyMode.Off),
             new EvaluationPlan(1, Metric.Auto));
     }

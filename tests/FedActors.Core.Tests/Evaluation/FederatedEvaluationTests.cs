@@ -298,7 +298,7 @@ public class FederatedEvaluationTests
             Classes = outcome == OutcomeKind.Class ? ["a", "b", "c"] : [],
         },
         new TrainingPlan(Algorithm.FedAvg, 20, 1, 0.1, null, 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, ring, 0.5, cap, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
         new EvaluationPlan(5, Metric.Auroc, ByHospitals: true, MinimumPatients: minimum));
 

@@ -18,7 +18,7 @@ public sealed class ParticipationStateTests
     private static readonly JobPlan Plan = new(
         "job", 1, 100, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
         new TrainingPlan(Algorithm.FedAvg, 3, 1, 1, null, 0),
-        new CohortPlan(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(false, 32, 8, WeightCap: 40, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
 

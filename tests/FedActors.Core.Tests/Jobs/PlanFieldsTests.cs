@@ -16,6 +16,6 @@ public sealed class PlanFieldsTests
 
     [Test]
     public void Fields_are_those_of_the_constructor_and_then_the_others_as_declared() =>
-        Assert.That(PlanFields.Of(typeof(Part)).Select(field => field.Property.Name),
+        Assert.That(SettingFields.Of(typeof(Part)).Select(field => field.Property.Name),
             Is.EqualTo(new[] { "First", "Second", "Third", "Fourth" }));
 }

@@ -12,7 +12,7 @@ public sealed class JobEndTests
     private static readonly JobPlan Plan = new(
         "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
         new TrainingPlan(Algorithm.FedAvg, 20, 5, 1, null, 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, Attempts: 3),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, Attempts: 3),
         new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
 

@@ -10,7 +10,7 @@ public class PlanCheckTests
     private static readonly JobPlan Plan = new(
         "test", Seed: 1, Patients: 100, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
         new TrainingPlan(Algorithm.FedAvg, 20, 1, 0.1, null, 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
         new EvaluationPlan(5, Metric.Auroc, ByHospitals: true));
 

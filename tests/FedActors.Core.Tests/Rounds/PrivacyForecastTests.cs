@@ -9,7 +9,7 @@ public sealed class PrivacyForecastTests
     private static readonly JobPlan Plan = new(
         "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
         new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0),
-        new CohortPlan(8, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(8, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: 2, SamplingRate: 0.1),
         new EvaluationPlan(1, Metric.Auroc));

@@ -49,7 +49,7 @@ public sealed class RoundCodeTests
     private static JobPlan Of(PrivacyPlan privacy, int ringBits = 32) => new(
         "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
         new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0),
-        new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, ringBits, 8, 4096, TimeSpan.FromMinutes(1)), privacy,
         new EvaluationPlan(1, Metric.Auroc, ByHospitals: privacy.Mode == PrivacyMode.Off));
 }

@@ -185,7 +185,7 @@ public sealed class RoundStateTests
     }
 
     private static RoundState New(int minimum = 2, double share = 0, ImmutableArray<HospitalId>? require = null) =>
-        RoundState.Before(Id, new CohortPlan(minimum, 1, TimeSpan.FromMinutes(1), require ?? [], share, 1));
+        RoundState.Before(Id, new CohortRules(minimum, 1, TimeSpan.FromMinutes(1), require ?? [], share, 1));
 
     private static RoundState Opened(double share = 0, ImmutableArray<HospitalId>? require = null)
     {

@@ -114,7 +114,7 @@ internal sealed class HubNode : Node, IHospitalView
             case StartPlainAggregator start:
                 StartChild(actor, start, () => new PlainSumMachine(_context), journal: null);
                 break;
-            case StartSecureAggregator start:
+            case StartAggregator start:
                 StartChild(actor, start, () => new SecureSumMachine(_context), journal: null).Post(start.Task, actor);
                 break;
             case SchedulerMachine.SetSuspended suspended:

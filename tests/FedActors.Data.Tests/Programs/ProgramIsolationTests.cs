@@ -25,7 +25,7 @@ public sealed class ProgramIsolationTests : IDisposable
 
     private static readonly JobPlan Job = new(
         "job", 1, 5, new ModelPlan(ModelKind.External, []) { Trainer = "probe", Tensors = ["weight 1"] },
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
 

@@ -26,7 +26,7 @@ public sealed class ProgramTrainerTests
 
     private static readonly JobPlan Plan = new(
         "job", 1, 5, new ModelPlan(ModelKind.LogisticRegression, ["a", "b", "c"]),
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
 
@@ -511,7 +511,7 @@ public sealed class ProgramTrainerTests
     };
 
     private static async Task<double[]> TrainAsync(
-        ProgramTrainer trainer, int round, CancellationToken stop, IProgress<TrainingProgress>? progress = null)
+        ProgramTrainer trainer, int round, CancellationToken stop, IProgress<StepProgress>? progress = null)
     {
         var update = new byte[4 * sizeof(double)];
         var task = new TrainingTask(Plan, round, BytesOf(1, 2, 3, round), 7) { Progress = progress };
@@ -560,13 +560,13 @@ public sealed class ProgramTrainerTests
     [DllImport("libc", EntryPoint = "kill")]
     private static extern int Signal(int process, int signal);
 
-    private sealed class Reached : IProgress<TrainingProgress>
+    private sealed class Reached : IProgress<StepProgress>
     {
         private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Task Task => _reached.Task;
 
-        public void Report(TrainingProgress value) => _reached.TrySetResult();
+        public void Report(StepProgress value) => _reached.TrySetResult();
     }
 
     // A node that crashes loses its timers and its line, but leaves its program alone.

@@ -218,7 +218,7 @@ public sealed class SeveralJobsTests
 
     private static JobPlan Plan(string dataset) => new(
         dataset, 1, 5, new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortPlan(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
         new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
         new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto))
     {
@@ -235,7 +235,7 @@ public sealed class SeveralJobsTests
     }
 
     private static async Task<double> TrainAsync(
-        IJobData data, JobPlan job, int round, CancellationToken stop, IProgress<TrainingProgress>? progress = null)
+        IJobData data, JobPlan job, int round, CancellationToken stop, IProgress<StepProgress>? progress = null)
     {
         var update = new byte[4 * sizeof(double)];
         var task = new TrainingTask(job, round, new byte[update.Length], 7) { Progress = progress };
@@ -246,7 +246,7 @@ public sealed class SeveralJobsTests
     private static async Task<Task> BeginEndlessRoundAsync(IJobData data, JobPlan job, CancellationToken stop)
     {
         var begun = new TaskCompletionSource();
-        var progress = new Progress<TrainingProgress>(_ => begun.TrySetResult());
+        var progress = new Progress<StepProgress>(_ => begun.TrySetResult());
         var training = TrainAsync(data, job, EndlessRound, stop, progress);
         await begun.Task.WaitAsync(stop);
         return training;

@@ -28,7 +28,7 @@ public static class Plans
             LocalLayers = [.. localLayers ?? []],
             Robust = algorithm.IsRobust() ? new RobustPlan(algorithm, Faulty: 1, null, null) : null,
         },
-        new CohortPlan(minimum, fraction, deadline ?? TimeSpan.FromSeconds(30),
+        new CohortRules(minimum, fraction, deadline ?? TimeSpan.FromSeconds(30),
             [.. (require ?? []).Select(name => new HospitalId(name))], share, attempts),
         new SecureAggregationPlan(secure, algorithm == Algorithm.Newton ? 64 : 32, Range: 8, weightCap,
             deadline ?? TimeSpan.FromSeconds(30)),

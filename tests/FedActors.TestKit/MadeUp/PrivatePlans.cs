@@ -13,7 +13,7 @@ internal static class PrivatePlans
         "private", Seed: 3, patients,
         new ModelPlan(ModelKind.LogisticRegression, [.. Enumerable.Range(0, features).Select(i => $"x{i}")]),
         new TrainingPlan(Algorithm.FedAvg, rounds, steps, learningRate, BatchSize: null, l2),
-        new CohortPlan(3, 1, TimeSpan.FromSeconds(30), [], 0, 1),
+        new CohortRules(3, 1, TimeSpan.FromSeconds(30), [], 0, 1),
         new SecureAggregationPlan(true, 32, Range: 8, weightCap, TimeSpan.FromSeconds(30)),
         new PrivacyPlan(
             mode, epsilon, epsilon is null ? noise : null, Delta: 1e-5, clip, rate, Spare: 0,

@@ -1,0 +1,89 @@
+namespace FedActors.Core.Settings;
+
+/// <summary>What every analysis knows of its job. Its own settings come in a record of its own.</summary>
+public sealed record JobContext(JobTerms Terms, JobSettings Settings)
+{
+    /// <inheritdoc cref="CompiledJob.Start"/>
+    public JobStart Start { get; init; } = JobStart.None;
+
+    /// <inheritdoc cref="JobTerms.FullName"/>
+    public string Name => Terms.FullName;
+
+    /// <summary>The name in the job file.</summary>
+    public string ShortName => Terms.Name;
+
+    public CohortRules Cohort => Terms.Cohort;
+
+    public ImmutableArray<DeclaredColumn> Dictionary => Settings.Dictionary;
+
+    public string Where => Settings.Where;
+
+    public int MinimumCount => Settings.MinimumCount;
+
+    public PrivacyPlan Privacy => Settings.Privacy;
+
+    public bool HasNoise => Privacy.Mode != PrivacyMode.Off;
+
+    /// <summary>The public number of patients at all hospitals together; 0 if nobody has given one.</summary>
+    public long Patients => Settings.Patients > 0 ? Settings.Patients : Start.NominalPatients;
+
+    /// <summary>SHA-256 of the weights that the job starts from; null if they follow from the seed.</summary>
+    public Digest? StartWeights => Start.Weights ?? Terms.Weights;
+
+    /// <summary>Reads and checks everything but the settings of the analysis.</summary>
+    /// <exception cref="FaultException">The job is malformed, or has a setting that this version does not know.
+    /// </exception>
+    public static JobContext Read(CompiledJob job)
+    {
+        CheckTerms(job);
+        var context = new JobContext(job.Terms, SettingsJson.Read<JobSettings>(job.Settings)) { Start = job.Start };
+        if (context.HasNoise && context.Privacy.FindFaults().ToList() is [_, ..] faults)
+            throw new FaultException(faults.Select(fault => fault with { Where = $"job.privacy.{fault.Where}" }));
+        if (!context.AsksForStart())
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.OfferNotSigned,
+                "The hub has added something that the job does not ask for.", "job", "Tell the federation's office."));
+        return context;
+    }
+
+    /// <summary>The job as it is signed and sent.</summary>
+    public CompiledJob Compile() => CompiledJob.Seal(Terms, SettingsJson.Write(Settings)) with { Start = Start };
+
+    /// <summary>The same job with other noise. A step may choose its own clip and sampling rate, and nothing else.
+    /// </summary>
+    public JobContext With(PrivacyPlan privacy) => this with { Settings = Settings with { Privacy = privacy } };
+
+    public override string ToString() => $"job {Name}";
+
+    private static void CheckTerms(CompiledJob job)
+    {
+        var terms = job.Terms;
+        if (!job.IsIntact)
+            throw Refuse("job", "The job's settings do not match their hash.", "Submit the job again.");
+        if (!HospitalId.IsPlain(terms.Name))
+            throw Refuse("job.name", "The job has no valid name.", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
+        if (!HospitalId.IsPlain(terms.FullName))
+            throw Refuse("job.name", $"'{terms.FullName}' is too long.",
+                "The names of study and job may have 63 characters together.");
+        if (terms.StartFrom is { } earlier && (earlier == terms.Name || !HospitalId.IsPlain(earlier)))
+            throw Refuse("job.start-from", $"'{earlier}' is not the name of another job.",
+                "Give the name of the earlier job whose model is the starting point.");
+        if (!terms.Cohort.Require.SequenceEqual(terms.Cohort.Require.Distinct().Order()))
+            throw Refuse("job.cohort.require", "The hospitals are not sorted, or one is named twice.",
+                "Name each hospital once.");
+        if (SettingRanges.FindExcess(terms) is { } key)
+            throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
+    }
+
+    private static FaultException Refuse(string key, string what, string fix) =>
+        new(new Fault(FaultNumber.ValueOutOfRange, PeerText.Safe(what), key, fix));
+
+    private bool AsksForStart()
+    {
+        var inherits = Start.Weights is not null || Start.Inherited.Length > 0;
+        if (inherits && Terms.StartFrom is null)
+            return false;
+        if (Start.NominalPatients == 0)
+            return true;
+        return Start.NominalPatients > 0 && HasNoise && Settings.Patients == 0;
+    }
+}

@@ -1,0 +1,60 @@
+namespace FedActors.Core.Settings;
+
+/// <summary>The settings that every job has, and those of its analysis. The hub only relays them.</summary>
+public sealed record JobSettings
+{
+    /// <summary>The analysis of a job that names none.</summary>
+    public const string DefaultAnalysis = "train";
+
+    [Setting("What the job computes. Each analysis has keys of its own. See docs/analyses.md.")]
+    public string Analysis { get; init; } = DefaultAnalysis;
+
+    [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
+        Example = "stroke")]
+    public string Dataset { get; init; } = "";
+
+    [Setting("Selects patients. Compare declared columns with declared values, or with multiples of their steps. Join "
+        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"")]
+    public string Where { get; init; } = "";
+
+    [Setting("Training patients at all hospitals together; in a job without noise, their records. The hospitals agree "
+        + "to share this number. It scales the l2 penalty of a local step. 0: not given; a secure sum counts them. "
+        + "With noise, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
+    public long Patients { get; init; }
+
+    [Setting("A result hides counts of patients above 0 and below this number. A hospital refuses a number below the "
+        + "minimum-count of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    public int MinimumCount { get; init; } = 5;
+
+    /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
+    public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
+
+    public SecureAggregationPlan SecureAggregation { get; init; } = new();
+
+    public PrivacyPlan Privacy { get; init; } = new(PrivacyMode.Off);
+
+    /// <summary>The record of settings that the job's analysis owns, as <see cref="SettingsJson"/> writes it.</summary>
+    public JsonElement Own { get; init; } = JsonElement.Parse("{}");
+
+    /// <summary>The same settings with these settings of the analysis.</summary>
+    public JobSettings WithOwn(object settings) => this with { Own = SettingsJson.ToElement(settings) };
+}
+
+/// <summary>How real numbers become the integers of a secure sum.</summary>
+public sealed record SecureAggregationPlan
+{
+    [Setting("Bits of the integers in a sum: auto, 32 or 64. Exact sums always have 64. For programs, auto is 64 if 32 "
+        + "bits would round an update by more than 1.2e-7, as with more than 16 to 32 hospitals. Else auto is 32.",
+        Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]
+    public int RingBits { get; init; }
+
+    [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
+        + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
+        + "did so, and names the tensors. The loss and running statistics have their own range of 1e9.",
+        Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+    public double Range { get; init; } = 8;
+
+    [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
+        Minimum = 1, Maximum = 1 << 24)]
+    public int WeightCap { get; init; } = 4096;
+}

@@ -1,0 +1,89 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace FedActors.Core.Settings;
+
+/// <summary>Writes a record of settings as JSON with the keys of the job file, and reads it back. Reading is strict,
+/// because a stranger may have written the text.</summary>
+public static class SettingsJson
+{
+    private static readonly JsonSerializerOptions Options = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.KebabCaseLower,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        AllowDuplicateProperties = false,
+        RespectRequiredConstructorParameters = true,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.KebabCaseLower, allowIntegerValues: false) },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { KeepOnlySettings } },
+    };
+
+    public static string Write(object settings) => JsonSerializer.Serialize(settings, Options);
+
+    public static JsonElement ToElement(object settings) => JsonSerializer.SerializeToElement(settings, Options);
+
+    /// <exception cref="FaultException">FA-1003: the text has a key that this version does not know. FA-1004, FA-1005:
+    /// a value has the wrong type or is out of its range.</exception>
+    public static T Read<T>(string text) where T : notnull
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(text);
+            CheckKeys(document.RootElement, typeof(T), "job");
+            var settings = document.Deserialize<T>(Options)!;
+            if (SettingRanges.FindExcess(settings) is { } key)
+                throw Refuse(FaultNumber.ValueOutOfRange, $"{key} is out of range.", $"job.{key}");
+            return settings;
+        }
+        catch (JsonException e)
+        {
+            var place = $"job{e.Path?.TrimStart('$')}";
+            throw Refuse(FaultNumber.WrongType, "This node cannot read the job's settings.", place);
+        }
+    }
+
+    // The serializer would ignore an unknown key, and would put a null into a list.
+    private static void CheckKeys(JsonElement value, Type type, string place)
+    {
+        if (value.ValueKind == JsonValueKind.Null)
+            throw Refuse(FaultNumber.WrongType, "A setting has no value.", place);
+
+        var shape = Options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
+        if (value.ValueKind == JsonValueKind.Array && shape.ElementType is { } itemType)
+        {
+            foreach (var item in value.EnumerateArray())
+                CheckKeys(item, itemType, place);
+        }
+        if (value.ValueKind != JsonValueKind.Object || shape.Kind == JsonTypeInfoKind.None)
+            return;
+
+        foreach (var entry in value.EnumerateObject())
+        {
+            var key = $"{place}.{entry.Name}";
+            var entryType = shape.ElementType ?? FindType(shape, entry.Name)
+                ?? throw Refuse(FaultNumber.UnknownKey, $"This node does not know the setting '{entry.Name}'.", key);
+            CheckKeys(entry.Value, entryType, key);
+        }
+    }
+
+    private static Type? FindType(JsonTypeInfo record, string key) =>
+        record.Properties.FirstOrDefault(property => property.Name == key)?.PropertyType;
+
+    // A computed property is no setting. A key that is left out for null cannot be required.
+    private static void KeepOnlySettings(JsonTypeInfo type)
+    {
+        foreach (var property in type.Properties.ToList())
+        {
+            if (property.Set is null)
+                type.Properties.Remove(property);
+            else if (property.IsSetNullable)
+                property.IsRequired = false;
+        }
+    }
+
+    private static FaultException Refuse(FaultNumber number, string what, string place) => new(new Fault(
+        number, PeerText.Safe(what), PeerText.Safe(place),
+        "Submit the job with the version of FedActors that this node has, or update the node."));
+}

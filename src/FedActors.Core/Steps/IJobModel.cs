@@ -1,0 +1,34 @@
+namespace FedActors.Core.Steps;
+
+/// <summary>What the federation must know of a job's weights to store them, to hand them to a later job, and to let
+/// hospitals recognise them. Only the analysis knows what they mean.</summary>
+public interface IJobModel
+{
+    /// <summary>Whether no sum has to decide the model's inputs first.</summary>
+    bool IsDecided { get; }
+
+    /// <summary>The size of the weights.</summary>
+    long Bytes { get; }
+
+    /// <summary>The most rounds that improve the weights; 0 if the job only applies them.</summary>
+    int Rounds { get; }
+
+    /// <summary>Whether the job has noise and lacks its number of patients. The hub then adds
+    /// <see cref="JobStart.NominalPatients"/>.</summary>
+    bool NeedsNominalPatients { get; }
+
+    /// <summary>A JSON object that says what the weights mean. The hub stores it. It is what an export shows, and what
+    /// a later job gets as <see cref="JobStart.Inherited"/>.</summary>
+    string Description { get; }
+
+    /// <summary>Identifies these weights together with their meaning.</summary>
+    /// <param name="parameters">As <see cref="GlobalModel.ParametersHash"/>.</param>
+    Digest Identify(Digest parameters);
+
+    /// <summary>The weights of stored bytes, without the state of an optimiser.</summary>
+    /// <exception cref="ArgumentException">The bytes are too few.</exception>
+    GlobalModel ReadParameters(GlobalModel stored);
+
+    /// <summary>Whether the weights of an earlier job fit this one, as far as the two job files say.</summary>
+    bool CanStartFrom(IJobModel earlier);
+}

@@ -1,0 +1,118 @@
+namespace FedActors.Core.Steps;
+
+//  One hospital's answer to a question
+//      Without noise: count -> encode. With noise: clip each patient -> add noise -> encode.
+//  Failures: an error would tell the hub something about patients. The hospital sends zeros instead.
+//            Without noise, it adds one to a masked count of failures, which ends the job.
+
+/// <summary>All hospitals answer a question with whole numbers. The sum is exact, and caps no hospital.</summary>
+public sealed record SumStep : Step
+{
+    /// <summary>The largest number in an answer. A double then holds the sum of 2^17 hospitals exactly.</summary>
+    public const long LargestNumber = 1L << 36;
+
+    /// <param name="job">If it has noise, the step is one release. The job's clip limits the length of one patient's
+    /// numbers.</param>
+    /// <param name="share">The share of the job's epsilon and delta that the release costs.</param>
+    public SumStep(string name, JobContext job, IQuestion question, double share = 1) : base(name)
+    {
+        Question = question;
+        Patients = job.Patients;
+        if (!job.HasNoise)
+            return;
+        Noise = StepNoise.ForSum(job, question.Length, share);
+        WeightCap = Noise.WeightCap;
+    }
+
+    public IQuestion Question { get; }
+
+    public override FixedPointCode ChooseCode(int hospitals)
+    {
+        if (Noise is not null)
+            return Noise.ChooseCode(hospitals);
+        var counts = Math.Max(1, Question.Length);
+        return new FixedPointCode(64, hospitals, weightCap: 1, range: 1, values: 1, counts, mostScaleBits: 8);
+    }
+
+    public override ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.Check(Question));
+
+    public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop)
+    {
+        if (Noise is null)
+            return CountAsync(input, encoded, stop);
+        return ReleaseAsync(Noise, input, encoded, stop);
+    }
+
+    /// <summary>One total for each number of the question.</summary>
+    /// <exception cref="FaultException">A hospital could not answer.</exception>
+    internal ImmutableArray<double> ReadTotals(DecodedSum sum)
+    {
+        if (sum.Failed > 0)
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JobFailed,
+                $"{sum.Failed} of {sum.Parties} hospitals could not answer the step '{Name}'.", "",
+                "The logs of these hospitals say why. Correct the cause, then submit the job again."));
+        if (Noise is null)
+            return [.. sum.Counts.Select(count => (double)count)];
+
+        // A sum with noise arrives as a mean over the public numbers of patients, in units of the clip.
+        var unit = sum.TotalWeight * Noise.Privacy.Clip / Noise.Privacy.SamplingRate;
+        return [.. sum.Mean.Select(mean => mean * unit)];
+    }
+
+    private async ValueTask<StepOutcome> CountAsync(StepInput input, Memory<byte> encoded, CancellationToken stop)
+    {
+        try
+        {
+            var answer = new double[Question.Length];
+            await input.Data.AnswerAsync(Question.For(input.Hospital), answer, stop);
+            input.Code.Encode([0], weight: 1, encoded.Span, Array.ConvertAll(answer, ToWhole));
+            return new StepOutcome(HasFailed: false, Cause: null);
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            input.Code.Encode([0], weight: 1, encoded.Span, new long[Question.Length], hasFailed: true);
+            return new StepOutcome(HasFailed: true, e);
+        }
+    }
+
+    private async ValueTask<StepOutcome> ReleaseAsync(
+        StepNoise noise, StepInput input, Memory<byte> encoded, CancellationToken stop)
+    {
+        var source = input.Noise!;
+        var release = new NoisySum(noise, input.Code.Parties, source.Random);
+        var zeros = new double[Question.Length];
+        var sum = new long[Question.Length];
+        Exception? cause;
+        try
+        {
+            var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), stop);
+            await release.ReleaseAsync(patients, zeros, sum, stop);
+            cause = release.Cause;
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            release.Grid.Release(zeros, mostUnits: 1, source.Random, sum);
+            cause = e;
+        }
+        input.Code.EncodeWhole(sum, source.NominalPatients, encoded.Span);
+        return new StepOutcome(cause is not null, cause);
+    }
+
+    private static long ToWhole(double number)
+    {
+        if (!double.IsInteger(number) || number is < 0 or > LargestNumber)
+            throw new InvalidOperationException("An answer is not a whole number within its limits.");
+        return (long)number;
+    }
+}
+
+/// <summary>Something that each hospital counts. The federation knows only the length of the answer.</summary>
+public interface IQuestion
+{
+    /// <summary>How many numbers answer the question.</summary>
+    int Length { get; }
+
+    /// <summary>The question as one hospital answers it. Only a job with figures of single hospitals needs the name.
+    /// </summary>
+    IQuestion For(HospitalId hospital) => this;
+}

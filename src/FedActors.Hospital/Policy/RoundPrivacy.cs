@@ -1,0 +1,38 @@
+namespace FedActors.Hospital.Policy;
+
+/// <summary>A hospital's ledger and noise, for a job with differential privacy.</summary>
+/// <param name="Limit">The policy's budget for all jobs together.</param>
+/// <param name="Clock">Dates the ledger's records.</param>
+/// <param name="OwnKey">Verifies the heads that the hospital signed.</param>
+public sealed record RoundPrivacy(
+    IStoredLedger Ledger, PrivacyBudget Limit, NoiseSource Noise, TimeProvider Clock, SitePublicKey OwnKey)
+{
+    /// <inheritdoc cref="ChargeRequest.JobDelta"/>
+    public double? JobDelta { get; init; }
+
+    /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
+    /// charge stops.</summary>
+    public PrivacyRefusal? Compare(RoundProtocol.RoundOffered offer, HospitalId hospital)
+    {
+        foreach (var head in offer.Ledgers.Where(head => head.Hospital == hospital))
+        {
+            if (Ledger.Witness(head, OwnKey, Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
+                return disputed.Reason;
+        }
+        return null;
+    }
+
+    /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>
+    public PrivacyRefusal? Try(ChargeRequest request)
+    {
+        if (Ledger.Refusal is { } unusable)
+            return unusable;
+        var decision = Ledger.Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());
+        return (decision as LedgerDecision.Refused)?.Reason;
+    }
+
+    /// <summary>Stores the charge, if the ledger accepts it.</summary>
+    public LedgerDecision Charge(ChargeRequest request) => Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());
+
+    private ChargeRequest Bound(ChargeRequest request) => request with { JobDelta = JobDelta };
+}

@@ -1,0 +1,26 @@
+namespace FedActors.Protocol.Messages;
+
+/// <summary>A hospital that is not in a round's sum, with the phase and the reason.</summary>
+public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason Reason, string Detail)
+{
+    /// <inheritdoc cref="RoundProtocol.Declined.Number"/>
+    public FaultNumber? Number { get; init; }
+
+    /// <summary>Says only that the hospital is not in the sum.</summary>
+    public static Dropout WithoutReason(HospitalId hospital) => new(hospital, RoundPhase.Commit, DropReason.Silent, "");
+
+    /// <summary>Whether the hospital's own rules or data do not allow the job.</summary>
+    public bool IsRefusal =>
+        Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
+            or DropReason.NotApproved;
+
+    /// <summary>Whether officer, policy or ledger refused. Only a person at the hospital can change that answer, so
+    /// later rounds do not ask. Data, programs and pending approvals are checked again in each round.</summary>
+    public bool IsLasting => Reason switch
+    {
+        DropReason.Refused => false,
+        DropReason.NotApproved =>
+            Number is FaultNumber.ApprovalRefused or FaultNumber.StudyEnded or FaultNumber.JobRunsOnce,
+        _ => IsRefusal && Number != FaultNumber.LedgerUnavailable,
+    };
+}

@@ -1,0 +1,54 @@
+namespace FedActors.Protocol.Studies;
+
+/// <summary>Which hospitals a round invites and needs, and how long the hub waits for them.</summary>
+public sealed record CohortRules
+{
+    [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated.",
+        Minimum = 1, Maximum = 100_000)]
+    public int Minimum { get; init; } = 3;
+
+    [Setting("Share of the hospitals that is invited to a round, above 0 to 1.",
+        Default = "1.0", Minimum = 1e-6, Maximum = 1)]
+    public double Fraction { get; init; } = 1;
+
+    [Setting("Longest time from the opening of a round until its hospitals are fixed. For model.kind = external, 24h "
+        + "is the default.", Default = "60s", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
+    public TimeSpan Deadline { get; init; } = TimeSpan.FromMinutes(1);
+
+    [Setting("Hospitals that every round needs.")]
+    public ImmutableArray<HospitalId> Require { get; init; } = [];
+
+    [Setting("Smallest share of all training patients that a round needs, 0 to 1.", Maximum = 1)]
+    public double MinimumSampleShare { get; init; }
+
+    [Setting("Attempts at one round before the job fails. They are counted since the job was last submitted. Waiting "
+        + "for absent hospitals does not count as an attempt.", Minimum = 1, Maximum = 1000)]
+    public int Attempts { get; init; } = 3;
+
+    [Setting("How long an exact job waits for an absent hospital. Then it fails and names the hospital.",
+        Default = "30m", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
+    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(30);
+
+    /// <summary>How many of the job's hospitals a round invites.</summary>
+    public int CountInvited(int members)
+    {
+        var least = Math.Max(Minimum, Require.Length);
+        var share = (int)Math.Ceiling(Fraction * members);
+        return Math.Min(members, Math.Max(least, share));
+    }
+
+    /// <summary>The rules of a round that needs every one of these hospitals.</summary>
+    public CohortRules NeedingAll(ImmutableArray<HospitalId> hospitals) => this with
+    {
+        Minimum = Math.Max(Minimum, hospitals.Length),
+        Fraction = 1,
+        Require = [.. Require.Union(hospitals).Order()],
+    };
+
+    /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
+    public Fault? CheckMinimum() => Minimum >= Thresholds.LeastHospitals ? null : new Fault(
+        FaultNumber.NotAllowedTogether,
+        $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
+            + "other's.",
+        "job.cohort.minimum", "Set it to 3 or more.");
+}

@@ -1,0 +1,62 @@
+using System.Runtime.CompilerServices;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>A job file as the client has read it, with all defaults filled in. No node reads the file itself.</summary>
+/// <param name="Settings">JSON that only the job's analysis understands. The hub relays it.</param>
+public sealed record CompiledJob(JobTerms Terms, string Settings)
+{
+    // A job never changes, and all hospitals of a process ask about the same one in every round.
+    private static readonly ConditionalWeakTable<CompiledJob, Digests> Known = [];
+
+    /// <summary>What the hub adds when it begins the job. No signature covers it.</summary>
+    public JobStart Start { get; init; } = JobStart.None;
+
+    /// <summary>Names one run of the job: its terms, its settings and its start. A run continues only with the same
+    /// hash.</summary>
+    public Digest Hash => Known.GetValue(this, Measure).Run;
+
+    /// <summary>As <see cref="JobTerms.Identify"/>.</summary>
+    public Digest Identity => Known.GetValue(this, Measure).Terms;
+
+    /// <summary>Whether the terms name exactly these settings.</summary>
+    public bool IsIntact => Known.GetValue(this, Measure).Settings == Terms.Settings;
+
+    /// <summary>The characters in all texts that have no limit of their own.</summary>
+    public int Length => Settings.Length + Terms.Name.Length + (Terms.StartFrom?.Length ?? 0)
+        + Terms.Cohort.Require.Sum(hospital => $"{hospital}".Length);
+
+    /// <summary>The job whose terms name these settings.</summary>
+    public static CompiledJob Seal(JobTerms terms, string settings) =>
+        new(terms with { Settings = HashText(settings) }, settings);
+
+    /// <summary>The same job in this study.</summary>
+    public CompiledJob Within(string study) => this with { Terms = Terms with { Study = study } };
+
+    public override string ToString() => $"job {Terms.FullName}";
+
+    private static Digest HashText(string text) => Digest.Of(Encoding.UTF8.GetBytes(text));
+
+    private static Digests Measure(CompiledJob job)
+    {
+        var terms = job.Terms.Identify();
+        var settings = HashText(job.Settings);
+        using var writer = new CanonicalWriter("FA/run/v1");
+        writer.Digest(terms).Digest(settings);
+        writer.Text($"{job.Start.Weights}").Text(job.Start.Inherited).Int64(job.Start.NominalPatients);
+        return new Digests(terms, settings, writer.Hash());
+    }
+
+    private sealed record Digests(Digest Terms, Digest Settings, Digest Run);
+}
+
+/// <summary>What only the hub knows when a job begins. Each hospital checks that the job asks for it.</summary>
+/// <param name="Weights">SHA-256 of the weights of the earlier job; null unless the job starts from one.</param>
+/// <param name="Inherited">How the earlier job has described those weights; empty if the job needs no description.
+/// </param>
+/// <param name="NominalPatients">The sum of the hospitals' public numbers of patients; 0 unless a job with noise needs
+/// it.</param>
+public sealed record JobStart(Digest? Weights, string Inherited, long NominalPatients)
+{
+    public static JobStart None { get; } = new(Weights: null, Inherited: "", NominalPatients: 0);
+}

@@ -1,0 +1,61 @@
+namespace FedActors.Protocol.Studies;
+
+/// <summary>All that the hub needs to schedule a job. The researcher signs the terms. They name the job's settings by
+/// their hash.</summary>
+/// <param name="Name">The name in the job file.</param>
+public sealed record JobTerms(
+    [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required. It names the output folder and the entries "
+        + "of the journal.", Example = "\"breast-tumour\"")]
+    string Name,
+    CohortRules Cohort)
+{
+    /// <summary>The name of the job's study; empty until the job is put into one.</summary>
+    public string Study { get; init; } = "";
+
+    /// <summary>SHA-256 of <see cref="CompiledJob.Settings"/>.</summary>
+    public Digest Settings { get; init; }
+
+    [Setting("Seed for the choice of hospitals, the batch order and the first weights. Never for keys, masks or "
+        + "noise.")]
+    public long Seed { get; init; } = 1;
+
+    [Setting("Earlier job whose model is the starting point. Left out: training starts from weights that follow from "
+        + "the seed. A hub uses the model of an earlier job at the same hub. A simulation uses the model in the "
+        + "result folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
+    public string? StartFrom { get; init; }
+
+    /// <summary>SHA-256 of the weights that the job brings; null if it brings none. Hospitals accept them only if their
+    /// policy lists them, or if other hospitals computed them.</summary>
+    public Digest? Weights { get; init; }
+
+    [Setting("Longest time of each phase after training: keys, shares, masked updates, unmasking. "
+        + "The time begins again while a large update or sum makes progress.",
+        Section = "secure-aggregation", Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
+    public TimeSpan PhaseDeadline { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The name by which nodes know the job: STUDY.JOB. So two studies can use the same job file.</summary>
+    public string FullName => Qualify(Name);
+
+    /// <summary>The full name of <see cref="StartFrom"/>. A job can start only from a job of its own study.</summary>
+    public string? EarlierJob => StartFrom is null ? null : Qualify(StartFrom);
+
+    /// <summary>Covers everything that can change a question. It leaves out how long the hub waits.</summary>
+    public Digest Identify()
+    {
+        using var writer = new CanonicalWriter("FA/terms/v1");
+        writer.Text(Study).Text(Name).Digest(Settings).Int64(Seed);
+        writer.Text(StartFrom ?? "").Text($"{Weights}");
+        writer.Int32(Cohort.Minimum).Double(Cohort.Fraction).Double(Cohort.MinimumSampleShare);
+        writer.Hospitals(Cohort.Require);
+        return writer.Hash();
+    }
+
+    /// <summary>Writes all terms, for a signature.</summary>
+    public CanonicalWriter WriteTo(CanonicalWriter writer)
+    {
+        writer.Digest(Identify()).Int32(Cohort.Attempts);
+        return writer.Int64(Cohort.Deadline.Ticks).Int64(Cohort.Patience.Ticks).Int64(PhaseDeadline.Ticks);
+    }
+
+    private string Qualify(string job) => Study.Length == 0 ? job : $"{Study}.{job}";
+}

@@ -1,0 +1,10 @@
+namespace FedActors.Protocol.Studies;
+
+/// <summary>An epsilon and a delta. They can be spent, requested or allowed.</summary>
+public readonly record struct PrivacyBudget(double Epsilon, double Delta)
+{
+    /// <summary>The numbers for people, with four digits.</summary>
+    public override string ToString() => this == default
+        ? "nothing"
+        : FormattableString.Invariant($"epsilon {Epsilon:0.####} at delta {NumberText.Of(Delta, 4)}");
+}
