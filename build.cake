@@ -45,7 +45,6 @@ Task("ExtendedTests").IsDependentOn("Build").DeferOnError()
         Settings = "tests/extended.runsettings",
     }))
     .Does(() => TestOutsideSolution("tests/FedActors.Images.Tests"))
-    .Does(() => TestOutsideSolution("tests/FedActors.Torch.Tests"))
     .Does(() =>
     {
         if (StartProcess("/usr/bin/python3", "-m unittest discover -s python/tests") != 0)

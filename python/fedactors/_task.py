@@ -32,7 +32,7 @@ class Task:
 
     folder: Path
     """A writable folder for caches, checkpoints and curves. It lasts for all rounds of this job, also across restarts.
-    It is temporary if the script runs alone, or if the job trains on groups of patients."""
+    It is temporary if the script runs alone."""
 
     classes: Tuple[str, ...] = ()
     """The target's classes or labels, in the order of their numbers. Empty for other targets."""

@@ -227,14 +227,12 @@ internal static partial class DataCommands
             + "the probability, the number, the class, or the risk until the model's horizon.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
         { result, data, query, output, report };
-        command.SetAction(async (parsed, cancel) =>
+        command.SetAction((parsed, cancel) =>
         {
             var model = TrainedModel.Read(parsed.GetValue(result)!);
             var (given, preparation) = (parsed.GetValue(data) ?? [], model.Preparation);
             var page = parsed.GetValue(report);
-            var images = model.Model.Network.Length > 0 || page is not null
-                ? Array.FindAll(given, Directory.Exists)
-                : [];
+            var images = page is null ? [] : Array.FindAll(given, Directory.Exists);
             var files = Array.FindAll(given, name => !images.Contains(name));
             var table = Read(SourceOf(files, parsed.GetValue(query)));
             // A column with F alone looks like false, and one with 1 alone like a number.
@@ -253,13 +251,11 @@ internal static partial class DataCommands
                     : null).OfType<string>());
             table = model.Known(table);
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
-            var numbers = model.Model.Network.Length > 0
-                ? await NetworkPrediction.PredictAsync(model, table, folders, notes, cancel)
-                : model.Predict(table);
+            var numbers = model.Predict(table);
             var answers = AnswersOf(model, numbers, table.Rows);
             if (page is not null)
             {
-                var html = await ImagePage.OfAsync(model, table, numbers, folders, cancel);
+                var html = ImagePage.Render(model, table, numbers, folders, cancel);
                 using (var file = Create(page))
                     file.Write(html);
                 terminal.ProgressText.WriteLine($"Report: {page}");
@@ -289,6 +285,7 @@ internal static partial class DataCommands
                 terminal.OutputText.WriteLine(Document(model, numbers, answers));
             else if (path is null)
                 WriteCsv(terminal.OutputText, table, answers);
+            return Task.CompletedTask;
 
             bool AreRead(string reader) => files.Length > 0 && files.All(file => PatientQuery.ReaderOf(file) == reader);
 

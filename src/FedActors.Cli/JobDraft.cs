@@ -60,11 +60,13 @@ internal sealed class JobDraft
             $"name = {name}",
             $"dataset = {name}",
             $"dictionary = {HoconWriter.WriteText(dictionary)}",
-            $"model {{ kind = {(NeedsNetwork() ? "cnn" : EnumText.Of(_target.Model))} }}",
+            $"model {{ kind = {EnumText.Of(_target.Model)} }}",
             target.Time.Length == 0
                 ? $"target = {HoconWriter.WriteText(target.Column)}"
                 : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
         ];
+        if (NamesImages())
+            lines.Add("# This model sees no image. Encode the images first, or use a program: see docs/images.md.");
         var hospitals = _table.Find("hospital")!.Words.Length;
         if (hospitals == 2)
             lines.AddRange("# Two hospitals cannot hide from each other in a sum.", "cohort.minimum = 2");
@@ -81,10 +83,10 @@ internal sealed class JobDraft
     }
 
     // DICOM files often have no ending.
-    private bool NeedsNetwork()
+    private bool NamesImages()
     {
         var columns = _dictionary.Entries.Length;
-        if (_table.Files is not { } files || columns > MostBesideImages || _target.Plan.Kind != OutcomeKind.Binary)
+        if (_table.Files is not { } files || columns > MostBesideImages)
             return false;
         var images = files.Words.Count(file =>
             Data.Programs.PatientFolder.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));

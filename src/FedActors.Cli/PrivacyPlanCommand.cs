@@ -4,7 +4,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Reports;
 using static FedActors.Reports.ResultText;
@@ -57,7 +56,6 @@ internal static class PrivacyPlanCommand
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
         ["epsilon"] = forecast.Enforced.Epsilon,
         ["epsilonShown"] = forecast.Shown,
-        ["declaredOnly"] = plan.Privacy.Declared,
         ["delta"] = forecast.Enforced.Delta,
         ["samplingRate"] = plan.Privacy.SamplingRate,
         ["rounds"] = plan.Training.Rounds,
@@ -91,13 +89,12 @@ internal static class PrivacyPlanCommand
         Line("mode", Names.Of(plan.Privacy.Mode));
         Line("protects", $"{UnitOf(plan)}, added or removed");
         Line("noise",
-            $"{Text(forecast.NoiseMultiplier)} times {(plan.Privacy.Groups is null ? "" : "twice ")}the clip of "
+            $"{Text(forecast.NoiseMultiplier)} times the clip of "
                 + $"{Text(plan.Privacy.Clip)}, "
                 + $"at a sampling rate of {Text(plan.Privacy.SamplingRate)}");
         Line("epsilon",
             $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
-                + $"charged to each hospital; the tightest known bound is {ResultText.Bound(forecast.Shown)}"
-                + (plan.Privacy.Declared ? $"; {DpEvent.DeclaredGaussian.Caveat}" : ""));
+                + $"charged to each hospital; the tightest known bound is {ResultText.Bound(forecast.Shown)}");
         foreach (var (rounds, epsilon) in forecast.Course)
             Line($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
         if (size is { } known && forecast.SignalToNoise is { } ratio)

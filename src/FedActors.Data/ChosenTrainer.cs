@@ -12,7 +12,7 @@ namespace FedActors.Data;
 /// <param name="program">Null if the job names no program of this hospital.</param>
 /// <param name="settings">Describes the programs, and has the hospital's own log.</param>
 internal sealed class ChosenTrainer(TabularTrainer tables, JobProgram? program, HospitalPrograms settings)
-    : ITrainer, IClipsPatients, ITrainsGroups, ITrainsTables
+    : ITrainer, IClipsPatients, ITrainsTables
 {
     private ITrainer? _prepared;
 
@@ -43,9 +43,6 @@ internal sealed class ChosenTrainer(TabularTrainer tables, JobProgram? program, 
         ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
         CancellationToken stop) => ((IClipsPatients)Current).ClippedSumAsync(model, patients, clip, sum, stop);
 
-    public ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop) =>
-        ((ITrainsGroups)Current).TrainGroupAsync(task, group, update, stop);
-
     /// <inheritdoc cref="OpenJob.CloseAsync"/>
     public async ValueTask CloseAsync()
     {
@@ -68,17 +65,6 @@ internal sealed class ChosenTrainer(TabularTrainer tables, JobProgram? program, 
         var trainer = program.Trainer;
         if (!trainer.HasAccepted(job) && UseNewestSettings(trainer, program.Name) is { } fault)
             return fault;
-        // The node takes a network's result for a sum of clipped gradients. So the hub may not choose any program.
-        if (job.Model.Network.Length > 0 && !trainer.TrainsNetworks)
-            return new Fault(FaultNumber.HospitalUnfit,
-                $"The job declares a network, but the trainer '{job.Model.Trainer}' is not fedactors-torch.",
-                "job.model.trainer", "Install fedactors-torch as docs/images.md says, or remove the network.");
-        if (job.Privacy.Groups is not null)
-        {
-            foreach (var sentence in trainer.WhatIsNotEnforced())
-                settings.Log($"Trainer trusted: the epsilon of '{job.Name}' holds only if the program keeps the groups "
-                    + $"apart. {sentence}");
-        }
         return null;
     }
 

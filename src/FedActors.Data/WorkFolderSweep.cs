@@ -67,7 +67,6 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         if (now - lastUse < ProgramTrainer.Unused)
             return;
         await WorkFolder.EndProcessesAsync(folder);
-        await WorkFolder.DeleteGroupsAsync(folder);
         await WorkFolder.DeletePatientsAsync(folder, isAttached: false);
         if (_settings.ConfirmTime(now).UtcDateTime - lastUse >= JobFolders.KeptFor)
             await JobFolders.DeleteOldAsync(folder, _settings.Log);

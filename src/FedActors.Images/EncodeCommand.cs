@@ -5,8 +5,8 @@ using FedActors.CommandLine;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Imaging;
-using static FedActors.Core.Jobs.ImageFacts;
+using FedActors.Images.Reading;
+using static FedActors.Images.Reading.ImageFacts;
 
 namespace FedActors.Images;
 
@@ -24,6 +24,7 @@ internal static class EncodeCommand
             json,
             Create(terminal, json),
             PreviewCommand.Create(terminal),
+            WeightsCommand.Create(terminal, json),
         };
         return new CommandShell(terminal, root, "fedactors-images", "The images that were encoded are kept.");
     }
@@ -155,7 +156,7 @@ internal static class EncodeCommand
 
     private static IEnumerable<string> NotesOf(EncodingResult result) =>
         result.Rows == 0 ? []
-            : Notes(result.Encoded, "whose rows are named FILE#1, FILE#2 and need the join in docs/images.md");
+            : Notes(result.Encoded);
 
     private static Action<int> Progress(Terminal terminal, int files)
     {

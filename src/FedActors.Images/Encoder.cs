@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Imaging;
+using FedActors.Images.Reading;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using FedActors.CommandLine;
-using FedActors.Imaging;
+using FedActors.Images.Reading;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

@@ -7,7 +7,7 @@ namespace FedActors.Simulation;
 internal static class DotnetRuntime
 {
     /// <summary>The folder with the program <c>dotnet</c> and the libraries.</summary>
-    public static string Folder { get; } =
+    private static string Folder { get; } =
         Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
 
     public static string Program { get; } = Path.Combine(Folder, OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet");

@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
-using FedActors.Data.Programs;
 
 namespace FedActors.Simulation;
 
@@ -18,10 +16,6 @@ internal interface IComparison
 
     /// <summary>Applies the federated model to the test patients.</summary>
     Task<Trial> TestAsync(GlobalModel weights, CancellationToken cancel);
-
-    /// <summary>The images of some rows of <see cref="FederatedData.Test"/>, which has a column <c>file</c>.</summary>
-    Task<IReadOnlyList<SeenImage>> ShowAsync(
-        GlobalModel weights, ImmutableArray<int> rows, CancellationToken cancel);
 
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
     /// <param name="folder">Where a program may work.</param>
@@ -43,14 +37,5 @@ internal sealed class TabularComparison(SimulatedJob job, double threshold) : IC
     {
         var predictions = ModelCatalog.Create(job.Plan.Model).Predict(weights.Parameters, job.Data.Test);
         return Task.FromResult(Trial.Divide(job.Data, predictions.Answers));
-    }
-
-    // An encoder turned images into a table. If the query returns their files, the report can show them.
-    public Task<IReadOnlyList<SeenImage>> ShowAsync(
-        GlobalModel weights, ImmutableArray<int> rows, CancellationToken cancel)
-    {
-        var tests = Records.All(job.Data.TestRecords);
-        string[] names = [.. rows.Select(row => tests.Table.Files!.Text(tests.Rows[row]) ?? "")];
-        return Task.FromResult(ImagePrograms.Previews(names, job.Source.Folders, cancel));
     }
 }

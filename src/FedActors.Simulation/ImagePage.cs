@@ -17,7 +17,7 @@ public static class ImagePage
     /// <param name="folders">The folders of the images.</param>
     /// <returns>HTML that needs no other file.</returns>
     /// <exception cref="FaultException">A column is missing, or no image can be shown.</exception>
-    public static async Task<string> OfAsync(
+    public static string Render(
         TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
     {
         var (known, outputs) = (model.Preparation with { Inputs = [] }, answers.Length / table.Rows);
@@ -34,11 +34,10 @@ public static class ImagePage
         var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Model.Classes, threshold);
         int[] shown = [.. gallery.Rows.Select(row => records.Rows[row])];
         var files = table.Find(PatientSource.FileColumn)!;
-        var images = shown.Length > 0 && model.Model.Network.Length > 0
-            ? await NetworkPrediction.ShowAsync(model, table, shown, folders, cancel)
-            : ImagePrograms.Previews([.. shown.Select(row => files.Text(row) ?? "")], folders, cancel);
-        foreach (var (row, seen) in gallery.Rows.Zip(images))
-            gallery.Add(row, files.Text(records.Rows[row])!, seen.Image, seen.Marked);
+        string[] names = [.. shown.Select(row => files.Text(row) ?? "")];
+        var images = ImagePreviews.Create(names, folders, cancel);
+        foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
+            gallery.Add(row, name, image);
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(FaultNumber.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));

@@ -26,16 +26,14 @@ internal sealed class ProgramComparison(
 
     public PatientTable? TestPatients => null;
 
-    private bool IsNetwork => !job.Plan.Model.IsUnknownProgram;
-
     public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
     {
         var hospitals = job.Data.Hospitals;
         var models = new List<TestedModel>();
         foreach (var (at, one) in hospitals.Index())
-            models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, hospitals: 1, cancel));
+            models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, cancel));
         var everybody = Records.All(hospitals.Select(one => one.TrainRecords!));
-        models.Add(await TrainAsync("all", everybody, home: 0, hospitals.Length, cancel));
+        models.Add(await TrainAsync("all", everybody, home: 0, cancel));
         await TestOthersAsync(models, cancel);
 
         var pooled = models[^1];
@@ -57,7 +55,7 @@ internal sealed class ProgramComparison(
         foreach (var site in ListSites())
         {
             await using var trainer = await OpenAsync(site, cancel);
-            if (IsNetwork || pictures.Count >= MostPictures)
+            if (pictures.Count >= MostPictures)
             {
                 model.Parts.Add(site, await trainer.PredictAsync(weights, cancel));
                 continue;
@@ -69,22 +67,12 @@ internal sealed class ProgramComparison(
         return Join(model)! with { Pictures = [.. pictures.Take(MostPictures)] };
     }
 
-    public async Task<IReadOnlyList<SeenImage>> ShowAsync(
-        GlobalModel weights, ImmutableArray<int> rows, CancellationToken cancel)
-    {
-        if (!IsNetwork || rows.IsEmpty)
-            return [];
-        await using var trainer = await OpenAsync(site: 0, cancel);
-        return await trainer.ShowAsync(weights.ParameterBytes(), rows, cancel);
-    }
-
     /// <param name="home">A script may expect held-out patients in every round. It gets stand-ins for this hospital's.
     /// </param>
-    private async Task<TestedModel> TrainAsync(
-        string name, Records patients, int home, int hospitals, CancellationToken cancel)
+    private async Task<TestedModel> TrainAsync(string name, Records patients, int home, CancellationToken cancel)
     {
-        var tests = IsNetwork ? new Records(_tests.Table, [], []) : job.Data.Hospitals[home].TestRecords!;
-        var plan = PlanFor(hospitals);
+        var tests = job.Data.Hospitals[home].TestRecords!;
+        var plan = job.Plan;
         try
         {
             await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
@@ -128,10 +116,9 @@ internal sealed class ProgramComparison(
             model.Failed = "The program measured nothing for this model.";
     }
 
-    // A site is one of the parts of the test patients. A declared network keeps their order, so it tests all at once.
-    private IEnumerable<int> ListSites() => IsNetwork
-        ? [0]
-        : Enumerable.Range(0, job.Data.TestRecords.Length).Where(site => job.Data.TestRecords[site].Rows.Length > 0);
+    // A site is one of the parts of the test patients.
+    private IEnumerable<int> ListSites() =>
+        Enumerable.Range(0, job.Data.TestRecords.Length).Where(site => job.Data.TestRecords[site].Rows.Length > 0);
 
     private string NameSite(int site) =>
         site < job.Data.Hospitals.Length ? $"{job.Data.Hospitals[site].Hospital}" : "Other test patients";
@@ -140,7 +127,7 @@ internal sealed class ProgramComparison(
     private Task<ProgramTrainer> OpenAsync(int site, CancellationToken cancel)
     {
         var hospital = job.Data.Hospitals[site < job.Data.Hospitals.Length ? site : 0];
-        var tests = IsNetwork ? _tests : job.Data.TestRecords[site];
+        var tests = job.Data.TestRecords[site];
         return OpenAsync(site == 0 ? "test" : $"test-{site + 1}", hospital.TrainRecords!, tests, cancel);
     }
 
@@ -157,9 +144,7 @@ internal sealed class ProgramComparison(
     {
         if (model.Failed.Length > 0)
             return null;
-        return IsNetwork
-            ? Trial.Divide(job.Data, model.Parts[0].Answers)
-            : new Trial(Predictions.Concat([.. model.Parts.Values]), hospital => model.Parts[hospital]);
+        return new Trial(Predictions.Concat([.. model.Parts.Values]), hospital => model.Parts[hospital]);
     }
 
     private AloneModel Describe(HospitalData hospital, TestedModel model)
@@ -187,23 +172,6 @@ internal sealed class ProgramComparison(
         ComparedMetrics.Of(job.Data.Test.Pair(Baselines.MeanOf(alone.ConvertAll(one => one.Answers))), threshold);
 
     private ComparedMetrics? Measure(Trial? trial) => trial is null ? null : ComparedMetrics.Of(trial.All, threshold);
-
-    // A network on all data takes as many steps as all hospitals together. With noise, the job's steps suit noisy sums
-    // only, so the other models take the usual steps.
-    private JobPlan PlanFor(int hospitals)
-    {
-        var (plan, training) = (job.Plan, job.Plan.Training);
-        if (!IsNetwork)
-            return plan;
-        if (plan.Privacy.Mode != PrivacyMode.Off)
-            training = training with
-            {
-                LocalSteps = NetworkPlan.UsualSteps,
-                BatchSize = NetworkPlan.UsualBatch,
-                LearningRate = NetworkPlan.UsualRate,
-            };
-        return plan with { Training = training with { LocalSteps = hospitals * training.LocalSteps } };
-    }
 
     private byte[] ToBytes(ReadOnlySpan<double> parameters)
     {

@@ -5,9 +5,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
-using FedActors.Data.Programs;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;
@@ -53,7 +51,7 @@ internal static class RunMetrics
             AloneSummary.Of([.. alone]),
             ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
             model.Result.SecureAggregation!,
-            PrivacyOf(plan, hospitals, privacy) with { Caveat = string.Join(' ', CaveatsOf(job)) },
+            PrivacyOf(plan, hospitals, privacy) with { Caveat = DescribeCaveat(plan) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
             model.Model.ToString(),
@@ -95,17 +93,12 @@ internal static class RunMetrics
         Failed = record.Failed,
     };
 
-    private static IEnumerable<string> CaveatsOf(SimulatedJob job)
+    private static string DescribeCaveat(JobPlan plan)
     {
-        var (privacy, earlier) = (job.Plan.Privacy, job.Plan.StartFrom);
-        if (privacy.Declared)
-            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
-        else if (privacy.Groups is not null && ProgramTrainer.WhatIsNotEnforced(job.Program!).Count > 0)
-            yield return "Trainer trusted: this machine did not isolate the training program. "
-                + "Epsilon holds only if the program keeps the groups of patients apart.";
-        if (privacy.Mode != PrivacyMode.Off && earlier is not null)
-            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
-                + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
+        if (plan.Privacy.Mode == PrivacyMode.Off || plan.StartFrom is not { } earlier)
+            return "";
+        return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
+            + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
     }
 
     private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, Baselines baselines, double threshold)

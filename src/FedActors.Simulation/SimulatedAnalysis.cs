@@ -71,7 +71,7 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
             return new TabularTrainer(own.Train, own.Test);
         var records = own.Train.Usable(Preparation.Of(opened.Plan.Model));
         var patients = PatientFolder.Create(opened.Plan, records, own.Test, opened.Source);
-        if (patients.MissingFiles(opened.Plan.Model) is { } fault)
+        if (patients.MissingFiles() is { } fault)
             throw new FaultException(fault);
         return new ProgramTrainer(program, patients, Path.Combine(folder, own.Hospital.FileName), _ => { })
         {

@@ -28,7 +28,7 @@ internal sealed class SimulatedColumns
         _wanted = Preparation.Of(job.Model);
         _where = source.Where;
         _named = new(_wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
-        if (IsDrafted && job.Model.IsUnknownProgram)
+        if (IsDrafted && job.Model.IsProgram)
             table = DeclareFiles(table, source);
         foreach (var name in _named)
             RequireUsable(name, table);

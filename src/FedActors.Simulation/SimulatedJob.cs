@@ -71,7 +71,7 @@ public sealed record SimulatedJob(
     public PatientFolder FolderOf(Records train, Records tests)
     {
         var folder = new PatientFolder(train, tests, Source);
-        return folder.MissingFiles(Plan.Model) is { } fault ? throw new FaultException(fault) : folder;
+        return folder.MissingFiles() is { } fault ? throw new FaultException(fault) : folder;
     }
 
     /// <summary>The job as the federation gets it. Its own first sum decides the rest of <see cref="Plan"/>.</summary>
@@ -145,7 +145,7 @@ public sealed record SimulatedJob(
         return new SimulatedJob(plan, source, cohort, data, [.. notes])
         {
             // The first sum of a program's job counts rows and patients, because both decide the ring.
-            Submitted = isDecided && !(plan.Model.IsUnknownProgram && plan.Privacy.Mode == PrivacyMode.Off)
+            Submitted = isDecided && !(plan.Model.IsProgram && plan.Privacy.Mode == PrivacyMode.Off)
                 ? submitted with { Patients = plan.Patients, SecureAggregation = plan.SecureAggregation }
                 : opened.Plan with { SecureAggregation = plan.SecureAggregation },
             Start = earlier,
@@ -247,19 +247,16 @@ public sealed record SimulatedJob(
         var source = file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
         var isExternal = plan.Model.Kind == ModelKind.External;
         var program = isExternal ? file.ReadTrainer(plan.Model.Trainer, faults) : null;
-        var isNetwork = plan.Model.Network.Length > 0;
-        if (isNetwork && faults.Count == 0)
-            program ??= ImagePrograms.Torch(path);
         if (isExternal && program is null && faults.Count == 0)
             faults.Add(new Fault(FaultNumber.MissingKey, "Nothing says which program trains the model.",
                 $"{path}: job.data.trainer", "Write data { trainer { command = [python3, train.py] } }."));
-        if (plan.Model.IsUnknownProgram && file.Start is null && plan.StartFrom is null && faults.Count == 0)
+        if (plan.Model.IsProgram && file.Start is null && plan.StartFrom is null && faults.Count == 0)
             faults.Add(new Fault(FaultNumber.DataFileMissing, "The job gives only the SHA-256 of its start weights.",
                 $"{path}: job.model.start", "Name the file with the start weights, for example start.safetensors."));
         if (faults.Count > 0)
             throw new FaultException(faults);
         // A run with another version of the program is another run.
-        if (program is not null && !isNetwork && plan.Model.Program.Length == 0)
+        if (program is not null && plan.Model.Program.Length == 0)
             plan = plan with { Model = plan.Model with { Program = $"{ProgramFiles.DigestOf(program)}" } };
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var earlier = isStatistics ? null : EarlierOf(plan, options, table);
@@ -271,8 +268,6 @@ public sealed record SimulatedJob(
             notes.Add(note);
         if (ColumnChecks.CensoredEvent(target, source.Query) is { } opposite)
             notes.Add(opposite);
-        if (isNetwork)
-            table = ImageCheck.Of(table, source, program!, notes, cancel);
         CheckHoldout(plan, table, options);
         var key = KeyedHoldout.PublicKey(plan.Seed);
         var holdout = options.Fold is var (parts, part)
@@ -287,8 +282,6 @@ public sealed record SimulatedJob(
             };
         var cohort = Cohort.Of(table, only: null, holdout, source.Where, isFold: options.Fold is not null);
         notes.AddRange(cohort.Notes);
-        if (isNetwork)
-            notes.AddRange(new PatientFolder(cohort.OfNoHospital, cohort.OfNoHospital, source).Unlisted());
         if (ignoresHeldOut)
             notes.Add("In a cross-validation, each patient tests once. So the column held_out decides nothing.");
         else if (options.IsRepeated && table.Find(PatientRoles.HeldOut) is not null)

@@ -74,10 +74,7 @@ public sealed class SimulatedPrivacy : IDisposable
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
         new CompositionRule(null, 0), nominalPatients, MinimumCohort: 1, MinimumPatients: 0,
         PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1, MaximumRounds: 1_000_000, MinimumSurvivors: 3,
-        AssumedColluders: 1, SecureAggregationRequired: false)
-    {
-        AllowsDeclaredNoise = true,
-    };
+        AssumedColluders: 1, SecureAggregationRequired: false);
 
     /// <summary>The hospital's rules and ledger; null in a job without noise.</summary>
     public SitePrivacy? Of(HospitalId hospital) => _sites.GetValueOrDefault(hospital);
@@ -104,6 +101,6 @@ public sealed class SimulatedPrivacy : IDisposable
         else
             ledger = PrivacyLedgerFile.Create(
                 path, policy.Scope, policy.Rule, isFlushed: false, clock.GetUtcNow(), policy.Lifetime);
-        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, clock) { HidesTime = false };
+        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, clock);
     }
 }

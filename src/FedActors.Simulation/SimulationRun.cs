@@ -156,15 +156,16 @@ public static class SimulationRun
         foreach (var warning in result.Warnings.Where(one => !told.Contains(one.Text)))
             observer.Note($"{warning}");
         remarks.ForEach(observer.Note);
-        var gallery = answers is null || plan.Model.IsUnknownProgram
+        var gallery = answers is null || plan.Model.IsProgram
             ? null
             : new ImageGallery(answers, plan.Model.Classes, threshold);
         var tests = Records.All(data.TestRecords);
         if (gallery is not null && tests.Table.Files is { } files)
         {
-            var images = await comparison.ShowAsync(file.Weights, gallery.Rows, cancel);
-            foreach (var (row, seen) in gallery.Rows.Zip(images))
-                gallery.Add(row, files.Text(tests.Rows[row])!, seen.Image, seen.Marked);
+            string[] names = [.. gallery.Rows.Select(row => files.Text(tests.Rows[row]) ?? "")];
+            var images = ImagePreviews.Create(names, job.Source.Folders, cancel);
+            foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
+                gallery.Add(row, name, image);
         }
         var simulation = new SimulationView(summary, lines, [.. data.Hospitals.Select(CountsOf)], CommandOf(options))
         {

@@ -281,33 +281,6 @@ public sealed class HospitalAgentTests : ActorTest
                 + "spent epsilon 2 of 10"));
     }
 
-    [Test]
-    public void A_program_that_adds_its_own_noise_gets_a_seed_that_the_hub_cannot_compute()
-    {
-        var small = Plans.Small();
-        var plan = small with
-        {
-            Model = new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 5"] },
-            Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Delta: 1e-5) { NoiseMultiplier = 20, Declared = true },
-        };
-        var (model, seed) = (GlobalModel.Of([0, 0, 0, 0, 0], element: plan.Model.Element), (ulong?)null);
-        var site = Plans.Sites()[0].WithTrainer();
-        var worker = Sys.ActorOf(TrainingWorker.Props(site with
-        {
-            Data = new TrainerData(new WatchedTrainer(site.FindTrainer(), task => task with { Seed = (seed = task.Seed).Value }, small)),
-            Privacy = new SitePrivacy(
-                SimulatedPrivacy.PolicyOf(Sites[0].Hospital, 12),
-                PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch), null,
-                SecureRandomSource.Instance, TimeProvider.System),
-        }));
-        var offer = Offer with { Plan = plan, PlanHash = PlanHash.Of(plan), Model = model.Hash };
-
-        worker.Tell(Training.TaskFor(offer, model), TestActor);
-
-        ExpectMsg<JobTrainer.Trained>();
-        Assert.That(seed, Is.Not.Null.And.Not.EqualTo(RoundSeed.Of(plan.Seed, site.Hospital, 1)));
-    }
-
     private TestProbe Listen()
     {
         var log = CreateTestProbe();

@@ -1,5 +1,5 @@
 using System.IO.Compression;
-using FedActors.Imaging;
+using FedActors.Images.Reading;
 
 namespace FedActors.Images.Tests;
 

@@ -2,7 +2,7 @@ using System.IO.Compression;
 using DuckDB.NET.Data;
 using FedActors.CommandLine;
 using FedActors.Core.Identity;
-using FedActors.Imaging;
+using FedActors.Images.Reading;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

@@ -1,4 +1,4 @@
-using FedActors.Imaging;
+using FedActors.Images.Reading;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using FedActors.Imaging;
+using FedActors.Images.Reading;
 
 namespace FedActors.Images.Tests;
 

@@ -55,7 +55,7 @@ public static class FederationJob
     // A hub has no files of a job: 'fedactors job submit' sends what the start file and the program say.
     private static IEnumerable<Fault> ExternalFaults(JobPlan plan, string path)
     {
-        if (plan.Model.IsUnknownProgram && plan.Model.Program.Length == 0)
+        if (plan.Model.IsProgram && plan.Model.Program.Length == 0)
             yield return new Fault(FaultNumber.JobNotForFederation,
                 "The job does not say which version of the program the hospitals run.", $"{path}: job.model.sha256",
                 "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the "

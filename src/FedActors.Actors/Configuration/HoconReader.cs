@@ -130,6 +130,11 @@ public sealed class HoconReader
         // A missing key or a wrong type already has its fault.
         if (!Has(key) || IsFaulty(key))
             return names.First();
+        if (RemovedSettings.FindSuccessor(PathOf(key), text) is { } successor)
+        {
+            Report(FaultNumber.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
+            return names.First();
+        }
         var nearest = NearestName.Of(text, names);
         Report(FaultNumber.UnknownName, $"'{text}' is not an accepted value.",
             key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "
@@ -290,6 +295,11 @@ public sealed class HoconReader
     {
         foreach (var key in Keys.Where(key => !_asked.Contains(key)))
         {
+            if (RemovedSettings.FindSuccessor(PathOf(key)) is { } successor)
+            {
+                Report(FaultNumber.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
+                continue;
+            }
             var nearest = NearestName.Of(key, _asked) ?? Reference.PathTo(key, _path.Split('.')[0]);
             Report(FaultNumber.UnknownKey, $"'{key}' is not a known key.",
                 key, nearest is null ? $"Known keys: {string.Join(", ", _asked)}." : $"Did you mean '{nearest}'?");

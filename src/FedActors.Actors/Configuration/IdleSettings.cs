@@ -35,7 +35,7 @@ public static class IdleSettings
         var modelKeys = PlanFields.Of(typeof(ModelPlan)).Select(field => $"model.{field.Key}").Append("model.start");
         var withoutModel = new Rule(true, reason, "set analysis = train",
             plan.HasOwnSettings ? [.. modelKeys.Except(["model.sha256"])] : ["model"]);
-        var withoutProgram = new Rule(!plan.Model.IsUnknownProgram, reason, "set analysis = train",
+        var withoutProgram = new Rule(!plan.Model.IsProgram, reason, "set analysis = train",
             "model.sha256", "model.settings", "evaluation.minimum-patients");
         var withoutTest = new Rule(plan.Analysis != "validate", reason, "set analysis = validate",
             "evaluation.threshold", "evaluation.specificity");
@@ -81,12 +81,8 @@ public static class IdleSettings
         const string OwnSteps = "the hospitals' program chooses its own steps";
         const string UseSettings = "move it into model.settings, which the script reads as task.settings";
         var model = plan.Model;
-        yield return new Rule(model.IsUnknownProgram, OwnSteps, UseSettings,
-            "training.learning-rate", "training.batch-size", "training.l2");
-        yield return new Rule(model.IsUnknownProgram && !plan.Privacy.Declared, OwnSteps, UseSettings,
-            "training.local-steps");
-        yield return new Rule(model.Network.Length > 0, "the job itself describes the network and its training",
-            "use the keys of job.training", "model.settings");
+        yield return new Rule(model.IsProgram, OwnSteps, UseSettings,
+            "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
         yield return new Rule(model.Kind != ModelKind.External, "FedActors trains this model itself",
             "set model.kind = external", "data.trainer");
         yield return new Rule(model is { Kind: ModelKind.Mlp, Hidden: [] }, "the network has no hidden layer",
@@ -105,8 +101,6 @@ public static class IdleSettings
         yield return new Rule(!privacy.IsDistributed, "each hospital adds all the noise itself",
             "set privacy.mode = patient-distributed",
             "privacy.minimum-survivors", "privacy.minimum-survivor-share", "privacy.assumed-colluders");
-        yield return new Rule(privacy.Groups is null, "the job has no groups", "set privacy.groups",
-            "privacy.group-time");
     }
 
     private sealed record Rule(bool Applies, string Reason, string Alternative, params string[] Keys);

@@ -43,9 +43,9 @@ internal static class InputSection
     private static TargetPlan Target(HoconReader job, ModelPlan model)
     {
         var kind = model.Kind;
-        if (model.IsUnknownProgram && !job.Has("target"))
+        if (model.IsProgram && !job.Has("target"))
             return new TargetPlan { Kind = OutcomeKind.Nothing };
-        if (model.IsUnknownProgram && job.HasList("target"))
+        if (model.IsProgram && job.HasList("target"))
             return ReadLabels(job);
         if (kind == ModelKind.None && job.Has("by"))
         {
@@ -57,8 +57,8 @@ internal static class InputSection
         if (kind == ModelKind.None && !job.Has("target"))
             return new TargetPlan();
         var outcomes = kind == ModelKind.None ? [] : ModelTraits.Of(kind).Outcomes;
-        // A declared network learns yes or no. For other models with a choice, the dictionary decides.
-        var target = new TargetPlan { Kind = outcomes.Length == 1 || model.Network.Length > 0 ? outcomes[0] : null };
+        // For models with a choice, the dictionary decides.
+        var target = new TargetPlan { Kind = outcomes.Length == 1 ? outcomes[0] : null };
         if (!job.HasSection("target"))
         {
             if (kind == ModelKind.Cox && job.Has("target"))

@@ -66,8 +66,6 @@ public sealed class JobFile
         var written = ListKeys(own);
         var overridden = ListKeys(set);
         var kind = TextAt(Merge(set, own), "job.model.kind");
-        if (Networks.ContainsKey(kind))
-            set = Merge(Parse($"job.model {{ kind = external, network = {kind} }}", path), set);
         var given = Merge(set, own);
         written.UnionWith(ListKeys(ProfileOf(given)));
         var defaults = ChooseDefaults(given, kind).WithFallback(Reference.Config);
@@ -83,10 +81,6 @@ public sealed class JobFile
             Defaults = defaults,
         };
     }
-
-    /// <summary>Kinds of models that are short for an external program with a network.</summary>
-    internal static readonly Dictionary<string, NetworkKind> Networks =
-        new() { ["cnn"] = NetworkKind.Cnn, ["resnet-18"] = NetworkKind.ResNet18 };
 
     // Empty if the key holds no text. The reader reports that fault later.
     private static string TextAt(Config config, string path) =>
@@ -110,7 +104,7 @@ public sealed class JobFile
             return DefaultsOf(Names.Of(ModelKind.External));
         if (IsExactFit(given))
             return ListExactDefaults();
-        var isBuiltIn = TextAt(given, "job.model.kind") != Names.Of(ModelKind.External);
+        var isBuiltIn = kind != Names.Of(ModelKind.External);
         // Shared noise allows one step a round. The job takes as many steps in all as with the usual defaults.
         if (isBuiltIn && TextAt(given, "job.privacy.mode") == Names.Of(PrivacyMode.PatientDistributed))
             return ConfigurationFactory.ParseString("job.training { local-steps = 1, rounds = 300 }");
@@ -131,25 +125,9 @@ public sealed class JobFile
         job.evaluation.every = 1
         """);
 
-    // A program may train for hours. A network needs other steps than a regression.
-    private static Config DefaultsOf(string kind) =>
-        Networks.ContainsKey(kind) ? ConfigurationFactory.ParseString(FormattableString.Invariant($$"""
-            job {
-              model { trainer = torch, numbers = float32 }
-              training {
-                rounds = 10
-                local-steps = {{NetworkPlan.UsualSteps}}
-                batch-size = {{NetworkPlan.UsualBatch}}
-                learning-rate = {{NetworkPlan.UsualRate}}
-              }
-              cohort.deadline = 24h
-              privacy.profiles {
-                patient-local { training.batch-size = full }
-                patient-distributed { training { batch-size = full, local-steps = 1 } }
-              }
-            }
-            """))
-        : kind == Names.Of(ModelKind.External) ? ConfigurationFactory.ParseString("job.cohort.deadline = 24h")
+    // A program may train for hours.
+    private static Config DefaultsOf(string kind) => kind == Names.Of(ModelKind.External)
+        ? ConfigurationFactory.ParseString("job.cohort.deadline = 24h")
         : Config.Empty;
 
     // A query on the command line needs no quotes of its own.
@@ -284,7 +262,7 @@ public sealed class JobFile
             job.Report(FaultNumber.ValueOutOfRange, $"'{earlier}' is not the name of another job.",
                 "start-from", "Give the name of the earlier job whose model is the starting point.");
         // If a model can learn several outcomes, the target's column decides the default metric later.
-        if (plan.Model.Network.Length > 0 || ModelTraits.Of(plan.Model.Kind).Outcomes.Length == 1)
+        if (ModelTraits.Of(plan.Model.Kind).Outcomes.Length == 1)
             plan = plan.ChooseMetric();
         Finish(job, plan, faults);
         return plan.Model.IsDecided ? plan with { Training = training.For(plan.Model) } : plan;
@@ -428,29 +406,12 @@ public sealed class JobFile
             plan = plan with { Settings = ProgramSettingsSection.Read(reader.Section("settings")) };
         Digest? start = null;
         if (kind == ModelKind.External)
-            (plan, start) = reader.Has("network") ? ReadNetwork(reader, plan) : ReadStart(reader, plan);
+            (plan, start) = ReadStart(reader, plan);
         reader.Done();
         // The target cannot be checked without the model's kind.
         return (reader.IsFaulty("kind") && (job.Has("inputs") || job.Has("target"))
             ? plan
             : InputSection.Read(job, plan).In(plan), start);
-    }
-
-    // Without a file, the start weights follow from the seed.
-    private (ModelPlan Model, Digest? Start) ReadNetwork(HoconReader reader, ModelPlan plan)
-    {
-        var kind = Networks[reader.OneOf("network", Networks.Keys)];
-        var network = SettingReader.Read<NetworkPlan>(reader) with { Kind = kind };
-        plan = plan with { Network = $"{network}", Tensors = plan.Tensors.IsEmpty ? network.Tensors : plan.Tensors };
-        if (reader.Text("start", "").Length == 0)
-            return (plan, null);
-        var (started, start) = ReadStart(reader, plan);
-        if (start is not null && !started.Tensors.Order().SequenceEqual(network.Tensors.Order()))
-            reader.Report(FaultNumber.ValueOutOfRange, "The start weights belong to another network: '"
-                + started.Tensors.Except(network.Tensors).Concat(network.Tensors.Except(started.Tensors)).First()
-                + "' is only in one of them.", "start",
-                "Correct norm, colours or widths, or use another file. docs/images.md says what each file needs.");
-        return (started, start);
     }
 
     // The start weights are a file beside the job. A hub gets their SHA-256 instead, and the weights separately.
@@ -495,7 +456,7 @@ public sealed class JobFile
     private SecureAggregationPlan ReadSecureAggregation(HoconReader reader, Algorithm algorithm)
     {
         var plan = ReadAll<SecureAggregationPlan>(reader);
-        // For networks and programs, the choice depends on the numbers of hospitals and patients. RoundCode makes it.
+        // For programs, the choice depends on the numbers of hospitals and patients. RoundCode makes it.
         if (plan.RingBits != 0 || TextAt(_config, "job.model.kind") == Names.Of(ModelKind.External))
             return plan;
         return plan with { RingBits = algorithm == Algorithm.Newton ? 64 : 32 };

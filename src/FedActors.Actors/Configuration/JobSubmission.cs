@@ -72,7 +72,7 @@ public sealed record JobSubmission(string Text, GlobalModel? Start)
         if (faults.Count > 0)
             throw new FaultException(faults);
         var text = $"{file.WriteWithoutData()}\n# Added at submission.\n{finished.WriteLine()}\n";
-        if (program is not null && plan.Model is { IsUnknownProgram: true, Program: "" })
+        if (program is not null && plan.Model is { IsProgram: true, Program: "" })
             text += $"job.model.sha256 = \"{versionOf(program)}\"\n";
         return new JobSubmission(text, finished.Weights?.Model);
     }

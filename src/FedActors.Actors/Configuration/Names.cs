@@ -19,9 +19,7 @@ public static class Names
         // job.analysis sets these two. No job can choose them.
         var values = Enum.GetValues(type).Cast<Enum>().Except([ModelKind.None, Algorithm.Sum])
             .ToDictionary(EnumText.Of);
-        // JobFile replaces the names of networks before this method sees them. They are only missing in the list.
-        var networks = type == typeof(ModelKind) ? JobFile.Networks.Keys : Enumerable.Empty<string>();
-        var name = reader.OneOf(key, [.. values.Keys.Concat(networks).Order(StringComparer.Ordinal)]);
+        var name = reader.OneOf(key, [.. values.Keys.Order(StringComparer.Ordinal)]);
         // After a fault, any value will do.
         return values.GetValueOrDefault(name, values.Values.First());
     }

@@ -72,7 +72,6 @@ public static class PolicyFile
             reader.Switch("secure-aggregation-required"))
         {
             Updates = ReadUpdates(reader),
-            AllowsDeclaredNoise = reader.Switch("declared-noise"),
             AllowedStarts = Hashes(reader, "allowed-starts", "Write the SHA-256 of the weights: 64 hex digits."),
             AllowedEncoders = Hashes(
                 reader, "allowed-encoders", "Write the SHA-256 of the ONNX file: 64 hex digits."),

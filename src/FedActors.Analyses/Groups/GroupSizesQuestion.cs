@@ -99,8 +99,8 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     {
         var target = _preparation.Target;
         // A hospital's own program may understand any value. The first sum of another job can still decide the kind.
-        var isOpen = target.Kind is null && _model.Network.Length == 0;
-        if (_model.Kind == ModelKind.None || _model.IsUnknownProgram || isOpen || target.Name.Length == 0)
+        var isOpen = target.Kind is null;
+        if (_model.Kind == ModelKind.None || _model.IsProgram || isOpen || target.Name.Length == 0)
             return 0;
         var column = records.Table.Find(target.Name)!;
         return records.Where(row => !PreparedTable.IsLearnable(target, column, row)).Count;

@@ -20,8 +20,6 @@ internal static class UsableRows
         };
         if (target.Name.Length > 0)
             selection.Event = Test(target.Name, (column, row) => column.Number(row) == 1);
-        selection.Keep("no readable image",
-            new Expression(ValueKind.Condition, table => row => table.RowsWithoutImage?.Contains(row) == true ? 0 : 1));
         foreach (var name in target.Columns)
             selection.Keep($"no value in the target '{name}'", Test(name, (column, row) => !column.IsMissing(row)));
         foreach (var input in inputs.Where(input => input.Missing == MissingRule.Drop))

@@ -1,5 +1,4 @@
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Tables;
 
@@ -48,14 +47,6 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
             before += one.Count;
         }
         return new Records(all[0].Table, rows, patients);
-    }
-
-    /// <summary>The patients of one group. A patient's group depends on this patient alone.</summary>
-    /// <param name="group">From 0.</param>
-    public Records GroupOf(int group, int groups)
-    {
-        var lots = Table.Lots?.Value ?? throw new InvalidOperationException("The rows are not assigned to patients.");
-        return Where(row => KeyedHoldout.PartOf(lots[row], groups) == group);
     }
 
     /// <summary>The records whose row of the table is kept.</summary>
@@ -110,8 +101,6 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
 
         string WhyNot(int row)
         {
-            if (Table.RowsWithoutImage?.Contains(row) == true)
-                return "no readable image";
             foreach (var column in target)
             {
                 if (column.IsMissing(row))

@@ -15,9 +15,6 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// the rows have not been assigned to patients.</summary>
     public Lazy<ulong[]>? Lots { get; init; }
 
-    /// <summary>Rows whose image cannot be read. Null if nobody has checked.</summary>
-    public IReadOnlySet<int>? RowsWithoutImage { get; init; }
-
     /// <summary>What the user should know about the query's files.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 

@@ -22,7 +22,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
     public PatientTableQuestion(JobPlan job, JobPlan plan)
     {
         _preparation = Preparation.Of(plan.Model);
-        _isOfProgram = plan.Model.IsUnknownProgram;
+        _isOfProgram = plan.Model.IsProgram;
         HasEvents = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         foreach (var input in ListColumns())
         {

@@ -1,8 +1,7 @@
 //  From a noisy sum to an update
 //      Mode patient-distributed: update = -rate * (clip / q * mean + (l2 / N) w). The mean is the noisy sum of the
 //      hospitals' clipped gradients divided by their public number of patients, in units of the clip.
-//      Mode hospital: update = clip * mean over the hospitals in the sum. Groups of patients: twice the clip * mean
-//      over the groups, because noise and sum are in units of what one patient can change.
+//      Mode hospital: update = clip * mean over the hospitals in the sum.
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;
@@ -25,9 +24,9 @@ public sealed class NoisyGradientStep(JobPlan plan, ModelLayout layout, IAggrega
     {
         NextModel.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
-        if (plan.Privacy is { Mode: PrivacyMode.Hospital } or { Groups: not null })
+        if (plan.Privacy.Mode == PrivacyMode.Hospital)
         {
-            TensorPrimitives.Multiply(sum.Mean.Span, plan.Privacy.Sensitivity, update);
+            TensorPrimitives.Multiply(sum.Mean.Span, plan.Privacy.Clip, update);
             return inner.Next(parameters, state, sum with { Mean = update });
         }
         TensorPrimitives.Multiply(sum.Mean.Span, plan.Privacy.Clip / plan.Privacy.SamplingRate, update);

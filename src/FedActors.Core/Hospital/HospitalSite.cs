@@ -116,14 +116,10 @@ public sealed record SitePrivacy(
     /// <see cref="Policy"/> is the last sound one.</summary>
     public Fault? PolicyFault { get; init; }
 
-    /// <summary>Whether a round with groups of patients takes a time that does not depend on them. A simulation has
-    /// nobody to hide it from.</summary>
-    public bool HidesTime { get; init; } = true;
-
     /// <summary>The parts that a round with noise needs. Null without a ledger.</summary>
     public RoundPrivacy? ForRound(SitePublicKey? ownKey) => Ledger is null
         ? null
-        : new RoundPrivacy(Ledger, Policy.Lifetime, Policy.NominalPatients, Random, Clock, HidesTime, ownKey);
+        : new RoundPrivacy(Ledger, Policy.Lifetime, Policy.NominalPatients, Random, Clock, ownKey);
 }
 
 /// <summary>A hospital's settings for secure sums.</summary>

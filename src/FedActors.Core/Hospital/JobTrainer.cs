@@ -334,8 +334,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             + "job are left. All jobs together have spent epsilon {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));
-        if (offer.Plan.Privacy.Declared)
-            Log(Severity.Info, "The epsilon of job {Job} is {Caveat}", offer.Id.Job, DpEvent.DeclaredGaussian.Caveat);
     }
 
     /// <param name="Trainer">The trainer's answer to <paramref name="TrainedPlan"/>; null before the training.</param>

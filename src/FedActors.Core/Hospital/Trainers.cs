@@ -11,7 +11,6 @@ namespace FedActors.Core.Hospital;
 /// <item>A job has one trainer. Its next trainer starts only when the last one has stopped.</item>
 /// <item>A trainer has one task. At most one more task of its job waits.</item>
 /// <item>Only so many programs run at once. They take turns, round by round, in the order of their offers.</item>
-/// <item>A program that trains on groups runs alone. It must not signal to another program through their GPU.</item>
 /// </list>
 /// </summary>
 internal sealed class Trainers(HospitalId hospital, int programsAtOnce, ReactionBuilder effects)
@@ -97,7 +96,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
         var isProgramAhead = false;
         foreach (var turn in _waiting.Where(turn => HasFreeTrainer(turn.Job)).ToArray())
         {
-            if (turn.IsProgram && (isProgramAhead || !HasRoomFor(turn)))
+            if (turn.IsProgram && (isProgramAhead || ListPrograms().Count() >= programsAtOnce))
                 isProgramAhead = true;
             else if (HasFreeTrainer(turn.Job))
                 Start(turn);
@@ -107,14 +106,6 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
     private bool HasFreeTrainer(string job) => _trainers.TryGetValue(job, out var trainer)
         ? trainer is { Running: null, IsClosing: false }
         : _trainers.Count < HospitalMachine.MostJobs;
-
-    private bool HasRoomFor(Turn program)
-    {
-        var running = ListPrograms().ToList();
-        if (running.Append(program).Any(turn => turn.HasGroups))
-            return running.Count == 0;
-        return running.Count < programsAtOnce;
-    }
 
     private IEnumerable<Turn> ListPrograms() =>
         _trainers.Values.Select(trainer => trainer.Running).OfType<Turn>().Where(turn => turn.IsProgram);
@@ -153,7 +144,5 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
         public string Job => task.Offer.Id.Job;
 
         public bool IsProgram => task.Offer is { AsksOnly: false, Plan.Model.Kind: ModelKind.External };
-
-        public bool HasGroups => task.Offer.Plan.Privacy.Groups is not null;
     }
 }

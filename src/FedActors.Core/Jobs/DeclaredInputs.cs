@@ -29,7 +29,7 @@ public static class DeclaredInputs
             dictionary.Require(input.Column, where);
         RequireShortDeclarations(wanted.Inputs, dictionary, where);
         // A program prepares its inputs itself.
-        if (job.Model.IsUnknownProgram)
+        if (job.Model.IsProgram)
         {
             var target = BindProgram(job, wanted.Target, dictionary, $"{file}: job.target");
             var listed = wanted.Inputs.Select(input => input with { Unit = dictionary.Find(input.Column)?.Unit ?? "" });

@@ -225,7 +225,7 @@ public sealed record SecureAggregationPlan(
     [Setting("Hospitals mask their updates, so that the hub can read only the sum. off: the hub can read every "
         + "update.", Default = "on")]
     bool Enabled,
-    [Setting("Bits of the integers in a sum: auto, 32 or 64. auto is 64 for newton. For networks and programs, "
+    [Setting("Bits of the integers in a sum: auto, 32 or 64. auto is 64 for newton. For programs, "
         + "auto is 64 if 32 bits would round an update by more than 1.2e-7, as with more than 16 to 32 hospitals. "
         + "Else auto is 32.",
         Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]

@@ -101,8 +101,6 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     {
         var parameters = new double[Length];
         var source = new SplitMix64(unchecked((ulong)seed));
-        foreach (var tensor in Tensors.Where(tensor => tensor.StartMean != 0))
-            parameters.AsSpan(tensor.Offset, tensor.Length).Fill(tensor.StartMean);
         foreach (var tensor in Tensors.Where(tensor => tensor.StartSpread > 0))
         {
             for (var i = 0; i < tensor.Length; i++)
@@ -127,12 +125,9 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
 public sealed record ModelTensor(string Name, int Offset, ImmutableArray<int> Shape, int Length, bool IsRegularized)
 {
     /// <summary>
-    /// Standard deviation of the tensor's numbers at the start of training. With 0 they are all the same.
+    /// Standard deviation of the tensor's numbers at the start of training. With 0 they are all 0.
     /// </summary>
     public double StartSpread { get; init; }
-
-    /// <summary>The tensor's numbers at the start of training, if they are all the same.</summary>
-    public double StartMean { get; init; }
 
     /// <summary>Whether the hospitals measure the tensor instead of training it, as BatchNorm's running variance.
     /// </summary>

@@ -45,8 +45,8 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
 public sealed record ModelPlan(
     [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
-        + "layers, for any of these but survival. cnn and resnet-18: networks for images, for yes or no. See "
-        + "docs/images.md. external: a program of the hospitals, for example in PyTorch. See docs/trainers.md.",
+        + "layers, for any of these but survival. external: a program of the hospitals, for example in PyTorch. See "
+        + "docs/trainers.md.",
         Default = "logistic-regression")]
     ModelKind Kind,
     ImmutableArray<string> Features)
@@ -87,17 +87,12 @@ public sealed record ModelPlan(
         Example = "[\"weight 16x3\", \"bias 16\"]", Of = ModelKind.External)]
     public ImmutableArray<string> Tensors { get; init; } = [];
 
-    /// <summary>
-    /// A network that the job declares, as text of <see cref="NetworkPlan"/>. Empty for all other models.
-    /// </summary>
-    public string Network { get; init; } = "";
-
     /// <summary>The settings for the hospitals' program, as texts of <see cref="ProgramSetting"/>, sorted by
     /// key.</summary>
     public ImmutableArray<string> Settings { get; init; } = [];
 
     /// <summary>Whether a program of the hospitals trains the model, and nobody else knows what it does.</summary>
-    public bool IsUnknownProgram => Kind == ModelKind.External && Network.Length == 0;
+    public bool IsProgram => Kind == ModelKind.External;
 
     /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A program of the hospitals
     /// prepares its inputs itself.</summary>
@@ -133,7 +128,6 @@ public sealed record ModelPlan(
             [Classes.Length, Features.Length], "biases", Classes.Length, OutcomeKind.Class),
         ModelKind.Mlp => ModelLayout.Dense([Features.Length, .. Hidden, Math.Max(1, Classes.Length)], Outcome),
         ModelKind.Cox => ModelLayout.Linear([Features.Length], "bias", 0, OutcomeKind.Survival),
-        ModelKind.External when Network.Length > 0 => NetworkPlan.Started(ModelLayout.Of(Tensors, Outcome, outputs: 1)),
         ModelKind.External => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
         ModelKind.None => ModelLayout.Linear([0], "", 0, OutcomeKind.Nothing),
         _ => throw new ArgumentOutOfRangeException(nameof(Kind), Kind, "Unknown kind of model."),

@@ -46,15 +46,13 @@ public static class ModelSettings
     {
         foreach (var field in FieldsOf(model.Kind))
             file[field.Key] = JsonSerializer.SerializeToNode(field.Property.GetValue(model), Json);
-        if (model.Network.Length > 0)
-            file["network"] = JsonNode.Parse(model.Network);
     }
 
     /// <summary>A model of this kind with the file's settings, and without inputs.</summary>
     /// <exception cref="JsonException">A setting has the wrong type.</exception>
     public static ModelPlan Read(ModelKind kind, JsonNode file)
     {
-        var model = new ModelPlan(kind, []) { Network = file["network"]?.ToJsonString() ?? "" };
+        var model = new ModelPlan(kind, []);
         foreach (var field in FieldsOf(kind).Where(field => file[field.Key] is not null))
             field.Property.SetValue(model, file[field.Key].Deserialize(field.Property.PropertyType, Json));
         return model;

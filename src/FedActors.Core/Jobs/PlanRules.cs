@@ -20,11 +20,10 @@ public static class PlanRules
         : null;
 
     /// <summary>The settings that do not fit together. Each fault names its key below <c>job</c>.</summary>
-    /// <exception cref="JsonException">The model's network or preparation cannot be read.</exception>
+    /// <exception cref="JsonException">The model's preparation cannot be read.</exception>
     public static IEnumerable<Fault> Conflicts(JobPlan plan) =>
         OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan)).Concat(OfColumns(plan.Model))
-            .Concat(CheckMetrics(plan)).Concat(CheckStatistics(plan.Model.Statistics))
-            .Concat(NetworkOf(plan).SelectMany(network => OfNetwork(network, plan.Start is not null)));
+            .Concat(CheckMetrics(plan)).Concat(CheckStatistics(plan.Model.Statistics));
 
     private static IEnumerable<Fault> CheckStatistics(ImmutableArray<string> patterns)
     {
@@ -50,7 +49,7 @@ public static class PlanRules
     }
 
     // A policy gives upper limits. A negative number would pass them.
-    private static string? SettingOutOfRange(JobPlan plan) => plan.Parts().Concat(NetworkOf(plan))
+    private static string? SettingOutOfRange(JobPlan plan) => plan.Parts()
         .SelectMany(part => PlanFields.Of(part.GetType())
             .Where(field => field.Setting is { } setting && field.Property.GetValue(part) switch
             {
@@ -156,7 +155,7 @@ public static class PlanRules
     {
         const string Key = "evaluation.metrics";
         var metrics = plan.Evaluation.Metrics;
-        if (!metrics.IsEmpty && !plan.Model.IsUnknownProgram)
+        if (!metrics.IsEmpty && !plan.Model.IsProgram)
             yield return new Fault(FaultNumber.NotAllowedTogether, "Only the hospitals' own program computes metrics.",
                 Key, "Remove them, or set model.kind = external.");
         if (metrics.Length > Metric.MostDeclared || metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length)
@@ -178,29 +177,4 @@ public static class PlanRules
             .Select(column => new Fault(FaultNumber.DuplicateName, $"The job uses the column '{column.Key}' twice.",
                 "inputs", "Name each input once. The target cannot be an input too."));
     }
-
-    private static IEnumerable<Fault> OfNetwork(NetworkPlan network, bool hasStartWeights)
-    {
-        foreach (var unknown in network.Augmentation.Except(NetworkPlan.Augmentations))
-            yield return new Fault(FaultNumber.UnknownName, $"'{unknown}' is not an accepted value.",
-                "model.augmentation", $"Accepted values: {string.Join(", ", NetworkPlan.Augmentations)}.");
-        if (network.Widths.IsEmpty || network.Widths.Length > Math.Log2(network.ImageSize))
-            yield return new Fault(FaultNumber.ValueOutOfRange,
-                $"{network.Widths.Length} layers do not fit an image of {network.ImageSize} pixels.",
-                "model.widths", "Each layer halves the image. Use fewer layers, or larger images.");
-        foreach (var width in network.Widths.Where(width => width % 16 != 0))
-            yield return new Fault(FaultNumber.ValueOutOfRange, $"{width} filters are not a multiple of 16.",
-                "model.widths",
-                $"Write {(width + 15) / 16 * 16}. With other numbers, some processors compute wrong gradients.");
-        if (network.WindowCentre.HasValue != network.WindowWidth.HasValue)
-            yield return new Fault(FaultNumber.MissingKey, "A window needs a centre and a width.",
-                "model.window-width", "Give window-centre and window-width, or neither.");
-        if (network is { Norm: NetworkNorm.None, Kind: NetworkKind.ResNet18 } && !hasStartWeights)
-            yield return new Fault(FaultNumber.MissingKey,
-                "A resnet-18 without a norm cannot learn from random weights.",
-                "model.start", "Name a file with pretrained weights, or remove norm.");
-    }
-
-    private static NetworkPlan[] NetworkOf(JobPlan plan) =>
-        plan.Model.Network.Length > 0 ? [NetworkPlan.Parse(plan.Model.Network)] : [];
 }

@@ -40,7 +40,7 @@ public sealed record PrivacyPlan(
     double Delta = 1e-6,
     [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
         + "shortened to half of it. auto: the length of the longest inputs that the dictionary allows, so that "
-        + "clipping does not lower the predicted risks. For programs, networks for images and mode hospital: 1.",
+        + "clipping does not lower the predicted risks. For mode hospital: 1.",
         Default = "auto", Minimum = double.MinValue, Word = "auto")]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
@@ -61,22 +61,6 @@ public sealed record PrivacyPlan(
         + "larger of the two limits applies.", Maximum = 1)]
     double MinimumSurvivorShare = 0)
 {
-    [Setting("Only for programs of the hospitals (model.kind = external), to protect patients: number of groups that "
-        + "each hospital divides its patients into. The program trains on one group after another and knows of no "
-        + "other group. docs/trainers.md explains when this is worth it.",
-        Example = "20", Minimum = 2, Maximum = 1000)]
-    public int? Groups { get; init; }
-
-    [Setting("Time for each group in a round. A hospital always answers after this time for all groups. So the time "
-        + "tells nothing about patients. A group that is late counts as zero.",
-        Minimum = 1, Maximum = SettingAttribute.Day)]
-    public TimeSpan GroupTime { get; init; } = TimeSpan.FromMinutes(1);
-
-    [Setting("Only for programs of the hospitals, with mode = patient-local: the program itself clips each patient "
-        + "and adds the noise. Nobody can check this, so a hospital's policy must allow it. The ledgers are "
-        + "charged for sampling-rate, noise-multiplier and training.local-steps as they are written here.")]
-    public bool Declared { get; init; }
-
     /// <summary>Whether the job leaves the clip to <see cref="PublicConstants"/>.</summary>
     public bool DerivesClip { get; init; }
 
@@ -84,10 +68,6 @@ public sealed record PrivacyPlan(
         + "training gets the rest. 0: the result has no figures about patients. Only for tables with a target of yes "
         + "or no.", Maximum = 0.9)]
     public double EvaluationShare { get; init; }
-
-    /// <summary>The most that one protected unit changes a hospital's sum, in model units. With groups, a patient can
-    /// turn the result of a group from the clip into its opposite.</summary>
-    public double Sensitivity => Groups is null ? Clip : 2 * Clip;
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="cohort"/> hospitals were
     /// invited.</summary>

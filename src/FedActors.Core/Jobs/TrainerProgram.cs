@@ -54,13 +54,6 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// <summary>The node ends a program that makes no progress for this time.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Whether this is <c>fedactors-torch</c>, the only program that is trusted to clip each patient. If the
-    /// hospital starts the program itself, the name <c>torch</c> says so.</summary>
-    public bool TrainsNetworks => Command.IsEmpty
-        ? Name == "torch"
-        : Path.GetFileNameWithoutExtension(Command[0]) == "fedactors-torch"
-            || Command.Any(part => Path.GetFileName(part) == "fedactors-torch.dll");
-
     /// <summary>Whether the hospital has agreed to run this version of the files. A program without files is installed
     /// software, which has no version to approve.</summary>
     public bool Approves(Digest version) => Files.IsEmpty || Approved is not { } approved || approved.Contains(version);

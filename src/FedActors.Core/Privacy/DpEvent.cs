@@ -37,8 +37,8 @@ public abstract record DpEvent
     }
 
     /// <summary>
-    /// As <see cref="SampledGaussian"/>, but a hospital's own training program clips and adds the noise. Nobody checks
-    /// this. Every output that shows the cost must say <see cref="Caveat"/>.
+    /// As <see cref="SampledGaussian"/>, but a hospital's own training program clipped and added the noise. Nobody
+    /// checked this. Only ledgers of version 1.0 hold this event. Their outputs must say <see cref="Caveat"/>.
     /// </summary>
     /// <inheritdoc cref="SampledGaussian" path="/param"/>
     public sealed record DeclaredGaussian(double SamplingRate, double NoiseMultiplier, long Steps) : DpEvent

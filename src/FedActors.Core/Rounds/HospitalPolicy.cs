@@ -54,11 +54,6 @@ public sealed record HospitalPolicy(
     /// knows.</summary>
     public ImmutableArray<Digest> AllowedStarts { get; init; } = [];
 
-    /// <summary>
-    /// Whether the hospital accepts noise that its own training program declares. Nobody can check it.
-    /// </summary>
-    public bool AllowsDeclaredNoise { get; init; }
-
     /// <summary>SHA-256 of the encoders that may turn the hospital's images into numbers.</summary>
     public ImmutableArray<Digest> AllowedEncoders { get; init; } = [];
 

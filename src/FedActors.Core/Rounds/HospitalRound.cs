@@ -20,12 +20,11 @@ namespace FedActors.Core.Rounds;
 /// <param name="Limit">The policy's budget for all jobs together.</param>
 /// <param name="NominalPatients">The hospital's public number of patients.</param>
 /// <param name="Random">The operating system's generator.</param>
-/// <param name="Clock">Dates the ledger's records, and measures the time of groups.</param>
-/// <param name="HidesTime">As in <see cref="GroupTraining"/>.</param>
+/// <param name="Clock">Dates the ledger's records.</param>
 /// <param name="OwnKey">Verifies the heads that the hospital signed. Null if the hospital has no key.</param>
 public sealed record RoundPrivacy(
     IStoredLedger Ledger, PrivacyBudget Limit, long NominalPatients, IRandomSource Random, TimeProvider Clock,
-    bool HidesTime, SitePublicKey? OwnKey)
+    SitePublicKey? OwnKey)
 {
     /// <inheritdoc cref="ChargeRequest.JobDelta"/>
     public double? JobDelta { get; init; }
@@ -98,8 +97,7 @@ public sealed record HospitalRound(
 
     /// <summary>Why a trainer cannot keep a job's promise of privacy; null if it can.</summary>
     public static Fault? Misfit(ITrainer trainer, JobPlan plan) =>
-        plan.Privacy is { Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed, Declared: false }
-        && (plan.Privacy.Groups is null ? trainer is not IClipsPatients : trainer is not ITrainsGroups)
+        plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed && trainer is not IClipsPatients
             ? new Fault(FaultNumber.PrivacyNotTrained,
                 "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",
                 "job.privacy.mode", "Set mode = hospital, or choose a trainer that clips patients.")
@@ -142,9 +140,6 @@ public sealed record HospitalRound(
         if (correction.Length > 0)
             TensorPrimitives.Subtract(Model.State, Own, correction);
         var seed = RoundSeed.Of(Plan.Seed, Hospital, Offer.Id.Round);
-        // The hub can compute that seed. A program that seeds its own noise with it would hide nothing.
-        if (Plan.Privacy.Declared)
-            Privacy?.Random.Fill(MemoryMarshal.AsBytes(new Span<ulong>(ref seed)));
         return new TrainingTask(Plan, Offer.Id.Round, Model.ParameterBytes(), seed)
         {
             Correction = correction,
@@ -205,11 +200,7 @@ public sealed record HospitalRound(
     private async ValueTask<RoundOutcome> ProtectPatientsAsync(
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
-        if (Plan.Privacy.Declared)
-            return await PassOnAsync(encoded, stop);
         var weights = Model.Parameters.ToArray();
-        if (Plan.Privacy.Groups is { } count)
-            return await ProtectGroupsAsync(training, weights, count, encoded, stop);
         var (trainer, patients) = ((IClipsPatients)Trainer, Privacy!.NominalPatients);
         if (Plan.Privacy.Mode == PrivacyMode.PatientDistributed)
         {
@@ -220,43 +211,15 @@ public sealed record HospitalRound(
         }
         var update = new double[weights.Length];
         await training.TrainAsync(trainer, patients, weights, update, stop);
-        var bytes = MemoryMarshal.AsBytes(update.AsSpan());
-        return EncodeNoisy(ElementType.Float64, bytes, patients, training.Cause, encoded.Span);
-    }
-
-    // The job declares that the hospital's program clips each patient and adds the noise. The node cannot check this.
-    private async ValueTask<RoundOutcome> PassOnAsync(Memory<byte> encoded, CancellationToken stop)
-    {
-        using var update = new UpdateBuffer(Layout, Code, encoded);
-        var (_, cause) = await TrainAsync(update.Bytes, stop);
-        return EncodeNoisy(Element, update.Bytes.Span, Privacy!.NominalPatients, cause, encoded.Span);
-    }
-
-    // Groups send results of training, not gradients. So their mean is the update. Each group has the weight 1.
-    private async ValueTask<RoundOutcome> ProtectGroupsAsync(
-        PrivateTraining training, double[] weights, int count, Memory<byte> encoded, CancellationToken stop)
-    {
-        var groups = new GroupTraining((ITrainsGroups)Trainer, NewTask(), Privacy!.Clock, Privacy.HidesTime);
-        var sum = new long[weights.Length];
-        await training.ReleaseAsync(groups, weights, sum, stop);
-        var cause = training.Cause ?? groups.Cause;
-        if (Plan.Privacy.IsDistributed)
-        {
-            Code.EncodeWhole(sum, count, encoded.Span);
-            return new RoundOutcome(cause is not null, cause);
-        }
-        var update = new double[weights.Length];
-        training.Grid.ToReals(sum, update);
-        TensorPrimitives.Divide(update, count, update);
-        return EncodeNoisy(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), count, cause, encoded.Span);
+        return EncodeNoisy(update, patients, training.Cause, encoded.Span);
     }
 
     // Encodes an update that has all its noise. Only its values and the public weight leave the hospital.
-    private RoundOutcome EncodeNoisy(
-        ElementType element, Span<byte> update, long patients, Exception? cause, Span<byte> encoded)
+    private RoundOutcome EncodeNoisy(Span<double> update, long patients, Exception? cause, Span<byte> encoded)
     {
         var details = new UpdateDetails(Code.LimitWeight(patients));
-        var beyond = new UpdateEncoder(Layout, Code, Model).Encode(element, update, details, encoded);
+        var bytes = MemoryMarshal.AsBytes(update);
+        var beyond = new UpdateEncoder(Layout, Code, Model).Encode(ElementType.Float64, bytes, details, encoded);
         var first = Layout.NameTensors(beyond).FirstOrDefault();
         return new RoundOutcome(cause is not null, cause) { TensorBeyond = first };
     }

@@ -48,18 +48,6 @@ public interface IClipsPatients
         CancellationToken stop);
 }
 
-/// <summary>A trainer that can train on one group of its patients at a time. The training code sees only that group,
-/// and the hospital clips each group's result. So the hospital need not trust the training code.</summary>
-public interface ITrainsGroups
-{
-    /// <summary>Trains on one of the groups that the job divides patients into. All changes by the training are undone
-    /// before the next group begins.</summary>
-    /// <param name="group">From 0.</param>
-    /// <param name="update">As in <see cref="ITrainer.TrainAsync"/>. Zeros if the group is empty.</param>
-    /// <param name="stop">The group's time is over.</param>
-    ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop);
-}
-
 /// <summary>Whether a trainer can take part in a job.</summary>
 /// <param name="Fault">Why it cannot; null if it can.</param>
 /// <param name="Patients">Patients to train on: the weight of an update if training fails.</param>

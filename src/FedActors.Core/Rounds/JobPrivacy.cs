@@ -13,9 +13,9 @@ namespace FedActors.Core.Rounds;
 public static class JobPrivacy
 {
     /// <summary>The number of noisy sums in one round. Usually each local step has one sum. A round has only one sum if
-    /// hospitals share the noise, or if a program trains on groups.</summary>
+    /// hospitals share the noise.</summary>
     public static long StepsPerRound(JobPlan plan) =>
-        plan.Privacy.IsDistributed || plan.Privacy.Groups is not null ? 1 : plan.Training.LocalSteps;
+        plan.Privacy.IsDistributed ? 1 : plan.Training.LocalSteps;
 
     /// <summary>The most rounds that may be charged: those of the plan, and spare ones for failed attempts.</summary>
     public static long Releases(JobPlan plan) =>
@@ -35,9 +35,7 @@ public static class JobPrivacy
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon.</exception>
     /// <exception cref="ArgumentException">The plan's privacy is off, or is out of range.</exception>
     public static PrivacyTerms Terms(JobPlan plan) => PrivacyTerms.Of(
-        plan.Privacy.Declared
-            ? new DpEvent.DeclaredGaussian(plan.Privacy.SamplingRate, NoiseMultiplier(plan), StepsPerRound(plan))
-            : new DpEvent.SampledGaussian(plan.Privacy.SamplingRate, NoiseMultiplier(plan), StepsPerRound(plan)),
+        new DpEvent.SampledGaussian(plan.Privacy.SamplingRate, NoiseMultiplier(plan), StepsPerRound(plan)),
         Releases(plan), GetShare(plan) * plan.Privacy.Delta);
 
     /// <summary>The most that the plan releases in rounds with a cohort of this size. A hospital charges its ledger
@@ -107,22 +105,9 @@ public static class JobPrivacy
     {
         var (noise, dimension) = (NoiseMultiplier(plan), plan.Model.Layout.Length);
         var length = noise * Math.Sqrt(dimension);
-        if (plan.Privacy.Declared)
-            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
         if (plan.Model.Layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
             yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
                 + "hospitals. The model keeps their start values. Use GroupNorm, or freeze pretrained BatchNorm.";
-        if (plan.Privacy.Groups is { } groups)
-        {
-            var noises = cohort / (plan.Privacy.IsDistributed ? (double)plan.Privacy.HonestSharesOf(cohort) : 1);
-            var ratio = 2 * length * Math.Sqrt(noises) / ((double)groups * cohort);
-            if (ratio > 1)
-                yield return FormattableString.Invariant(
-                    $"The noise of a round is {ratio:0.#} times as long as the largest ")
-                    + $"possible update. A model of {dimension:#,0} weights will hardly learn anything. "
-                    + "Groups suit tiny models only. More groups or hospitals need less noise.";
-            yield break;
-        }
         if (plan.Privacy.Mode == PrivacyMode.Hospital && 2 * length / cohort is > 1 and var times)
             yield return FormattableString.Invariant(
                 $"The noise of mode hospital is {times:0.#} times as long as the sum of {cohort} hospitals' ")
@@ -144,14 +129,13 @@ public static class JobPrivacy
         var noises = privacy.IsDistributed
             ? (double)Math.Max(fewest, privacy.SurvivorsOf(fewest)) / privacy.HonestSharesOf(fewest)
             : fewest;
-        return NoiseMultiplier(plan) * privacy.Sensitivity * Math.Sqrt(noises) / privacy.SamplingRate;
+        return NoiseMultiplier(plan) * privacy.Clip * Math.Sqrt(noises) / privacy.SamplingRate;
     }
 
     /// <summary>The standard deviation of an event's noise, divided by the most that one unit adds.</summary>
     public static double NoiseOf(DpEvent release) => release switch
     {
         DpEvent.SampledGaussian e => e.NoiseMultiplier,
-        DpEvent.DeclaredGaussian e => e.NoiseMultiplier,
         DpEvent.DistributedDiscreteGaussian e => e.Sigma / e.L2,
         _ => throw new ArgumentOutOfRangeException(nameof(release), release, "Unknown kind of release."),
     };
@@ -222,7 +206,7 @@ public static class JobPrivacy
             yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
                 "Shared noise does not protect plain sums: the hub would see updates with only one share of the noise.",
                 "mode", "Set job.secure-aggregation.enabled = on, or mode = patient-local.");
-        if (privacy.Mode == PrivacyMode.PatientDistributed && !plan.Model.IsUnknownProgram
+        if (privacy.Mode == PrivacyMode.PatientDistributed && !plan.Model.IsProgram
             && plan.Training.LocalSteps != 1)
             yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
                 $"Shared noise is proven for one gradient sum a round, not for {plan.Training.LocalSteps} local steps.",
@@ -241,22 +225,22 @@ public static class JobPrivacy
 
     private static IEnumerable<Fault> CheckSum(JobPlan plan)
     {
-        if (plan.Privacy is { Mode: PrivacyMode.Hospital } or { Groups: not null } or { Declared: true })
+        if (plan.Privacy.Mode == PrivacyMode.Hospital)
             yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
                 "The node itself must clip each patient in a sum of counts.", "mode",
-                "Set mode = patient-distributed, without groups and declared.");
+                "Set mode = patient-distributed.");
     }
 
     // Settings for which there is no proof of privacy.
     private static IEnumerable<Fault> CheckTraining(JobPlan plan)
     {
         var (layout, training) = (plan.Model.Layout, plan.Training);
-        if (plan.Model.IsUnknownProgram || plan.Privacy is { Groups: not null } or { Declared: true })
-        {
-            foreach (var fault in CheckGroups(plan))
-                yield return fault;
-        }
-        else if (plan.Privacy.Mode != PrivacyMode.Hospital && !ModelTraits.Of(plan.Model.Kind).IsAdditive)
+        if (plan.Privacy.Mode != PrivacyMode.Hospital && plan.Model.IsProgram)
+            yield return new Fault(FaultNumber.PrivacyNotTrained,
+                "The node cannot limit what one patient adds to the result of a program. So its noise cannot protect "
+                    + "single patients.",
+                "mode", "Set mode = hospital or off, or train a model of FedActors. See docs/trainers.md.");
+        if (plan.Privacy.Mode != PrivacyMode.Hospital && !ModelTraits.Of(plan.Model.Kind).IsAdditive)
             yield return new Fault(FaultNumber.PrivacyNotTrained,
                 $"The loss of {plan.Model.Kind} is not a sum over patients, so the contribution of one patient cannot "
                     + "be clipped.",
@@ -280,10 +264,6 @@ public static class JobPrivacy
             yield return new Fault(FaultNumber.PrivacyNotTrained,
                 "Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "mode", "Set job.training.algorithm = fedavg, or mode = off.");
-        if (plan.Model.Network.Length > 0 && NetworkPlan.Parse(plan.Model.Network).Norm == NetworkNorm.Batch)
-            yield return new Fault(FaultNumber.PrivacyNotTrained,
-                "A network with norm = batch mixes the images of a step, so nobody can limit what one patient adds.",
-                "mode", "Set job.model.norm = group, or mode = off.");
         if (training.BatchSize is not null)
             yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
                 $"Differential privacy does not support batches of a fixed size ({training.BatchSize} patients): it "
@@ -291,59 +271,6 @@ public static class JobPrivacy
                 "sampling-rate",
                 "Set job.training.batch-size = full, "
                     + "and set job.privacy.sampling-rate to the share of patients in a step.");
-    }
-
-    private static IEnumerable<Fault> CheckGroups(JobPlan plan)
-    {
-        var privacy = plan.Privacy;
-        if (privacy.Declared)
-        {
-            if (!plan.Model.IsUnknownProgram || privacy.Mode != PrivacyMode.PatientLocal)
-                yield return Misfit(
-                    "Only a program of the hospitals can add noise itself, and only all of it.", "declared",
-                    "Remove declared, or set mode = patient-local and model.kind = external.");
-            if (privacy.Groups is not null)
-                yield return Misfit("A program that clips each patient needs no groups.", "groups", "Remove groups.");
-            if (privacy.NoiseMultiplier is null)
-                yield return Misfit(
-                    "The program must add the noise that the job declares, but the job does not name it.",
-                    "noise-multiplier", "Write the noise-multiplier of the program, instead of epsilon.");
-            yield break;
-        }
-        if (privacy.Groups is not { } groups)
-        {
-            if (privacy.Mode != PrivacyMode.Hospital)
-                yield return new Fault(FaultNumber.PrivacyNotTrained,
-                    "Nobody knows what one patient adds to the result of a program. "
-                    + "So the program must train on groups of patients.",
-                    "groups",
-                    "Give the number of groups, for example 20, or set mode = hospital. Read docs/trainers.md first.");
-            yield break;
-        }
-        if (!plan.Model.IsUnknownProgram || privacy.Mode == PrivacyMode.Hospital)
-        {
-            yield return Misfit(privacy.Mode == PrivacyMode.Hospital
-                    ? "Mode hospital protects whole hospitals and needs no groups of patients."
-                    : "Groups are only for programs of the hospitals. "
-                        + "FedActors itself clips each patient, with less noise.",
-                "groups", "Remove groups.");
-            yield break;
-        }
-        if (privacy.SamplingRate != 1)
-            yield return Misfit("All groups train in each round.", "sampling-rate", "Remove sampling-rate.");
-        if (groups > plan.SecureAggregation.WeightCap)
-            yield return Misfit($"{groups} groups are more than job.secure-aggregation.weight-cap allows.", "groups",
-                $"Set weight-cap to {groups} or more.");
-        if (groups * privacy.GroupTime >= plan.Cohort.Deadline)
-            yield return Misfit($"The groups need {groups * privacy.GroupTime:c}, but job.cohort.deadline is "
-                + $"{plan.Cohort.Deadline:c}.", "group-time", "Raise the deadline, or give the groups less time.");
-        if (plan.Cohort.MinimumSampleShare > 0)
-            yield return Misfit(
-                "With groups, all hospitals count the same. So nobody knows the share of patients in a sum.",
-                "groups", "Remove job.cohort.minimum-sample-share.");
-
-        static Fault Misfit(string what, string key, string fix) =>
-            new(FaultNumber.ModeNeedsOtherSettings, what, key, fix);
     }
 
     private static Fault[] CheckGrid(JobPlan plan, int cohort)
@@ -378,8 +305,6 @@ public static class JobPrivacy
         Known.GetValue(plan, unknown => new Derived(NoiseOf(unknown))).ByCohort.GetOrAdd(cohort, size =>
         {
             var grid = MakeGrid(plan, size);
-            if (plan.Privacy.Declared)
-                return (grid, Terms(plan));
             var release = grid.Event(plan.Privacy.SamplingRate, StepsPerRound(plan));
             return (grid, PrivacyTerms.Of(release, Releases(plan), GetShare(plan) * plan.Privacy.Delta));
         });
@@ -389,11 +314,11 @@ public static class JobPrivacy
         var (privacy, noise) = (plan.Privacy, NoiseMultiplier(plan));
         var dimension = plan.IsSum ? plan.UpdateLength : plan.Model.Layout.Length;
         if (!privacy.IsDistributed && !plan.IsSum)
-            return new NoisyGrid(dimension, privacy.Sensitivity, noise, 1, NoisyGrid.BitsFor(noise), MostUnits(plan));
+            return new NoisyGrid(dimension, privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), MostUnits(plan));
         var bits = RoundCode.Choose(plan, round: 1, cohort, dimension).ScaleBits;
         var units = privacy.Mode == PrivacyMode.Hospital ? 1 : MostUnits(plan);
         var shares = privacy.IsDistributed ? privacy.HonestSharesOf(cohort) : 1;
-        return new NoisyGrid(dimension, privacy.Sensitivity, noise, shares, bits, units);
+        return new NoisyGrid(dimension, privacy.Clip, noise, shares, bits, units);
     }
 
     // The true number of patients may be above the public one, but not above this limit.

@@ -12,7 +12,7 @@ public static class PatientTotal
     /// <summary>Whether the plan needs the number and lacks it. The job of a program needs it only without noise, for
     /// the scale of its sums.</summary>
     public static bool IsMissing(JobPlan plan) => plan is { Patients: 0, Model.Kind: not ModelKind.None }
-        && (!plan.Model.IsUnknownProgram || plan.Privacy.Mode == PrivacyMode.Off);
+        && (!plan.Model.IsProgram || plan.Privacy.Mode == PrivacyMode.Off);
 
     /// <summary>Whether the hub must complete the plan with <see cref="AddNominal"/> before the job starts.</summary>
     public static bool NeedsNominal(JobPlan plan) => IsMissing(plan) && plan.Privacy.Mode != PrivacyMode.Off;

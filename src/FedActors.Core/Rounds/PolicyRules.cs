@@ -61,10 +61,6 @@ public static class PolicyRules
             var releases = terms?.Releases ?? JobPrivacy.Releases(plan);
             Rule("maximum-rounds", releases <= policy.MaximumRounds, FaultNumber.RoundsAbovePolicy,
                 $"{releases} rounds, spare ones included", $"at most {policy.MaximumRounds}");
-            if (privacy.Declared)
-                Rule("declared-noise", policy.AllowsDeclaredNoise, FaultNumber.ModeNotAllowed,
-                    "noise that nobody can check",
-                    policy.AllowsDeclaredNoise ? "noise of the trainer" : "noise of the node");
             if (privacy.IsDistributed)
             {
                 var survivors = privacy.SurvivorsOf(cohort ?? 0);
@@ -151,7 +147,7 @@ public static class PolicyRules
         ImmutableArray<RuleVerdict> method =
             plan.TrainsWithoutNoise ? [CheckTraining(limits, plan), algorithms] : [algorithms];
         // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
-        if (plan.Model.IsUnknownProgram)
+        if (plan.Model.IsProgram)
             return [.. method, enough, capped, counts];
         return
         [

@@ -102,10 +102,9 @@ public sealed record PrivacyForecast(
     private static double Ratio(JobPlan plan, double noise, JobSize size, int left)
     {
         var privacy = plan.Privacy;
-        // The noise of hospitals and of groups is for twice the length of an update.
-        var units = privacy.Mode == PrivacyMode.Hospital ? left / 2.0
-            : privacy.Groups is { } groups ? groups * left / 2.0
-            : size.Patients * ((double)left / size.Hospitals);
+        var patients = size.Patients * ((double)left / size.Hospitals);
+        // The noise of mode hospital is for twice the length of an update.
+        var units = privacy.Mode == PrivacyMode.Hospital ? left / 2.0 : patients;
         // Each hospital adds the whole noise, or its share.
         var noises = left / (privacy.IsDistributed ? (double)privacy.HonestSharesOf(size.Hospitals) : 1);
         return privacy.SamplingRate * units / (noise * Math.Sqrt(size.Parameters * noises));

@@ -137,13 +137,13 @@ public static class RoundCode
         return Math.Max(Math.Max(Thresholds.LeastHospitals, plan.Cohort.Minimum), noisy);
     }
 
-    // The weight of an average hospital, for the small steps of networks and programs. Null if the plan does not tell,
+    // The weight of an average hospital, for the small steps of programs. Null if the plan does not tell,
     // and for the models of tables: their steps are long, so they keep the whole range at any weight.
     private static int? FindUsualWeight(JobPlan plan, int parties)
     {
         if (plan.Model.Kind != ModelKind.External)
             return null;
-        var average = plan.Privacy.Groups ?? Math.Ceiling(plan.Patients * plan.Cohort.Fraction / parties);
+        var average = Math.Ceiling(plan.Patients * plan.Cohort.Fraction / parties);
         return average > 0 ? (int)Math.Min(average, plan.SecureAggregation.WeightCap) : null;
     }
 

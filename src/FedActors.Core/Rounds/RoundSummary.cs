@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
 
 namespace FedActors.Core.Rounds;
@@ -147,17 +146,10 @@ public static class RoundSummary
             Releases = terms.Releases,
             Shares = JobPrivacy.GridOf(plan, cohort).Shares,
             EvaluationShare = privacy.EvaluationShare,
-            Caveat = string.Join(' ', ListCaveats(plan)),
+            Caveat = DescribeCaveat(plan.StartFrom),
         };
     }
 
-    private static IEnumerable<string> ListCaveats(JobPlan plan)
-    {
-        if (plan.Privacy.Declared)
-            yield return $"Epsilon is {DpEvent.DeclaredGaussian.Caveat}.";
-        if (plan.Privacy.Groups is not null)
-            yield return "Where a node cannot isolate the training program, epsilon relies on that program.";
-        if (plan.StartFrom is { } earlier)
-            yield return $"Epsilon does not cover the model of '{earlier}', from which this job started.";
-    }
+    private static string DescribeCaveat(string? earlierJob) =>
+        earlierJob is null ? "" : $"Epsilon does not cover the model of '{earlierJob}', from which this job started.";
 }

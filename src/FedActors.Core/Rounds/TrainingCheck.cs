@@ -35,7 +35,7 @@ public static class TrainingCheck
             return [];
         var course = CheckFailures(plan, rounds) ?? CheckLosses(plan, rounds);
         // If a model of FedActors diverges, a larger range would make it worse.
-        var shortened = course is null || plan.Model.IsUnknownProgram ? CheckShortened(plan, rounds) : null;
+        var shortened = course is null || plan.Model.IsProgram ? CheckShortened(plan, rounds) : null;
         Fault?[] warnings =
             [course, shortened, CheckStatistics(plan, rounds), CheckCap(plan, rounds), CheckRounding(plan, rounds)];
         return warnings.OfType<Fault>();
@@ -83,7 +83,7 @@ public static class TrainingCheck
         var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
             + "job.secure-aggregation.range and was shortened. "
             + $"Beyond the range: {NameTensors(plan, rounds, areStatistics: false)}.";
-        if (plan.Model.IsUnknownProgram)
+        if (plan.Model.IsProgram)
             return new Fault(FaultNumber.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
                     + "the program's inputs, or raise job.secure-aggregation.range.");
@@ -150,7 +150,7 @@ public static class TrainingCheck
         return string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? " and others" : "");
     }
 
-    private static Fault DescribeRunaway(JobPlan plan, string what) => plan.Model.IsUnknownProgram
+    private static Fault DescribeRunaway(JobPlan plan, string what) => plan.Model.IsProgram
         ? new Fault(FaultNumber.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
         : new Fault(FaultNumber.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
 

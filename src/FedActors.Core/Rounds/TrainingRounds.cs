@@ -110,7 +110,7 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         {
             return NextGlobalModel.For(plan).Advance(model, sum);
         }
-        catch (FaultException e) when (plan.Model.IsUnknownProgram)
+        catch (FaultException e) when (plan.Model.IsProgram)
         {
             throw new FaultException(
                 ExitCode.Failed, e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });

@@ -49,8 +49,6 @@ public sealed record UpdateLimits(
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)
     {
-        if (model.Network.Length > 0)
-            return model.Layout.Length;
         var (weights, inputs) = (0.0, (double)model.Features.Length);
         foreach (var outputs in (int[])[.. model.Hidden, Math.Max(1, model.Classes.Length)])
             (weights, inputs) = (weights + (inputs + 1) * outputs, outputs);

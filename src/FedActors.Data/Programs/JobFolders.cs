@@ -82,14 +82,6 @@ internal sealed class JobFolders : IAsyncDisposable
         link.CreateAsSymbolicLink($"../../{Name(job)}/{Runs}");
     }
 
-    /// <summary>Deletes the job's folder.</summary>
-    /// <exception cref="IOException">A part of the folder is still there.</exception>
-    public async Task DeleteAsync(JobPlan job)
-    {
-        if (!await Leftovers.DeleteAsync(Path.Combine(_trainer, Name(job))))
-            throw new IOException($"{Name(job)} cannot be deleted.");
-    }
-
     /// <summary>Deletes a folder whose time is over, and logs this.</summary>
     /// <returns>False if a part of the folder is still there.</returns>
     public static async Task<bool> DeleteOldAsync(string folder, Action<string> log)

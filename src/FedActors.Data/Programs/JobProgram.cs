@@ -5,8 +5,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Data.Programs;
 
 /// <summary>One job's program at a node. Each task takes a turn. A check of readiness takes none.</summary>
-internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTurns turns)
-    : ITrainer, IClipsPatients, ITrainsGroups
+internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTurns turns) : ITrainer
 {
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
@@ -16,8 +15,6 @@ internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTu
     public string Name => name;
 
     public ProgramTrainer Trainer => trainer;
-
-    public int Patients => trainer.Patients;
 
     public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) => trainer.PrepareAsync(job, stop);
 
@@ -34,14 +31,6 @@ internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTu
         await TakeTurnAsync(async either => predictions = await trainer.PredictAsync(model, either), stop);
         return predictions;
     }
-
-    public async ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-        CancellationToken stop) =>
-        await TakeTurnAsync(either => trainer.ClippedSumAsync(model, patients, clip, sum, either).AsTask(), stop);
-
-    public async ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop) =>
-        await TakeTurnAsync(either => trainer.TrainGroupAsync(task, group, update, either).AsTask(), stop);
 
     /// <summary>Ends the program, and deletes its copies of patients.</summary>
     public async Task CloseAsync()

@@ -96,11 +96,10 @@ public sealed class PatientFolder
 
     private string[] Missing => [.. Files.Where(file => file.Path is null).Select(file => file.Name)];
 
-    /// <summary>Why this model cannot train with the files that exist; null if it can. A network for images leaves out
-    /// patients without an image. A hospital's own program may not expect gaps. The hub reads a node's fault, so that
-    /// fault has no count.</summary>
-    public Fault? MissingFiles(ModelPlan model) =>
-        Missing.Length == 0 || !model.IsUnknownProgram && Missing.Length < Files.Length ? null : new Fault(
+    /// <summary>Why a program cannot train with the files that exist; null if it can. The hub reads a node's fault, so
+    /// that fault has no count.</summary>
+    public Fault? MissingFiles() =>
+        Missing.Length == 0 ? null : new Fault(
             FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files that the table names do not exist.",
             _source.Where, "A training program gets the files and folders that columns of the type file name. "
             + "Correct the names, or leave these patients out. A name that two zip archives hold counts as missing.");
@@ -169,21 +168,13 @@ public sealed class PatientFolder
 
     /// <summary>The patients that have the target of a job, with the files that exist now.</summary>
     /// <param name="isPrivate">Whether the job has noise.</param>
-    /// <exception cref="FaultException">FA-4010: the query does not return the target, or a network cannot learn its
-    /// kind.</exception>
+    /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
     public PatientFolder Of(ModelPlan model, bool isPrivate)
     {
         var preparation = Preparation.Of(model);
         if (PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit)
             throw new FaultException(misfit);
-        // A hospital's own program may understand other labels than yes and no.
-        var isNetwork = model.Network.Length > 0;
-        if (isNetwork && preparation.Target.Kind is not (null or OutcomeKind.Binary))
-            throw new FaultException(new Fault(FaultNumber.HospitalUnfit, "A network learns only yes or no.",
-                "job.target", "Choose a target with the values 0 and 1."));
-        return new PatientFolder(Usable(_train), Usable(_heldOut), _source);
-
-        Records Usable(Records records) => records.Usable(preparation, onlyLearnable: isNetwork);
+        return new PatientFolder(_train.Usable(preparation), _heldOut.Usable(preparation), _source);
     }
 
     /// <summary>All rows of the table, also those that a job does not select.</summary>
@@ -197,21 +188,15 @@ public sealed class PatientFolder
     internal string? WithoutTarget(ModelPlan model) =>
         ColumnChecks.WithoutTarget(Preparation.Of(model).Target, _train.Table, MayQuote);
 
-    /// <summary>One group of these patients, with nothing that depends on the others.</summary>
-    /// <param name="group">From 0.</param>
-    public PatientFolder GroupOf(int group, int groups) =>
-        new(_train.GroupOf(group, groups), _heldOut.GroupOf(group, groups), _source);
-
     /// <summary>The patients of a task that trains: none is held out. Many scripts test in every task, and fail without
     /// held-out rows. So copies of training patients stand in for them.</summary>
-    /// <param name="hasStandIns">False if no patient may appear twice.</param>
-    internal PatientFolder ForTraining(bool hasStandIns)
+    internal PatientFolder ForTraining()
     {
         // With another number than in a test, the node refuses the predictions of a script that keeps this table.
         var count = Math.Min(_heldOut.Count + 1, _train.Count);
         if (count == _heldOut.Count)
             count--;
-        if (!hasStandIns || _heldOut.Count == 0)
+        if (_heldOut.Count == 0)
             count = 0;
         var places = Enumerable.Range(0, TrainedRows).Where(place => _train.Patients[place] < count).ToList();
         var standIns = new Records(
@@ -228,23 +213,6 @@ public sealed class PatientFolder
 
     /// <summary>The rows to train on. A patient can have several.</summary>
     internal int TrainedRows => _train.Rows.Length;
-
-    /// <summary>The rows of some patients in patients.csv, from 0. The patients to train on stand first.</summary>
-    /// <param name="patients">Numbers below <see cref="Trained"/>, ascending.</param>
-    internal int[][] RowsOf(ReadOnlySpan<int> patients)
-    {
-        var (all, row) = (new int[patients.Length][], 0);
-        for (var i = 0; i < all.Length; i++)
-        {
-            while (_train.Patients[row] < patients[i])
-                row++;
-            var first = row;
-            while (row < _train.Patients.Length && _train.Patients[row] == patients[i])
-                row++;
-            all[i] = [.. Enumerable.Range(first, row - first)];
-        }
-        return all;
-    }
 
     /// <summary>The rows to evaluate on.</summary>
     internal Records HeldOut => _heldOut;

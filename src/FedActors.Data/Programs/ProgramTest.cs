@@ -76,8 +76,7 @@ internal sealed class ProgramTest(JobPlan job, Records heldOut)
         try
         {
             var truth = CreateOutcomes(outcomes);
-            // A declared network leaves out the images that it cannot read.
-            if (truth.Rows != _rows && pairs.Count > 0 && job.Model.IsUnknownProgram)
+            if (truth.Rows != _rows && pairs.Count > 0)
                 throw new FormatException(
                     $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
             return new Predictions(CheckAnswers(answers, truth.Rows), truth)
@@ -127,7 +126,7 @@ internal sealed class ProgramTest(JobPlan job, Records heldOut)
 
     private OutcomeMatch Compare(Outcomes sent)
     {
-        if (sent.Rows == 0 || !job.Model.IsUnknownProgram)
+        if (sent.Rows == 0)
             return OutcomeMatch.SameRows;
         var expected = PreparedTable.OutcomesOf(_target, heldOut, "job.target").Labels.ToArray();
         var found = sent.Labels.ToArray();

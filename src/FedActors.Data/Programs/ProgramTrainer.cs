@@ -19,7 +19,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.Data.Programs;
 
 /// <summary>Trains models with a hospital's own program. One call at a time.</summary>
-public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
+public sealed class ProgramTrainer : ITrainer
 {
     // A program that is asked to end may still save its own files.
     private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(2);
@@ -45,13 +45,11 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     private ProgramVersion? _version;                                           // null if the hospital starts it
     private Digest? _accepted;                                                  // the plan that runs this version
     private bool _hasPassedControl;
-    private long _unreadable;                                                   // images, in the last round
     private ProgramLine? _line;
     private ProgramProcess? _process;
     private string? _open;                                                      // the task that the process works on
     private Task _ending = Task.CompletedTask;
     private Task _cleaning = Task.CompletedTask;
-    private Task _group = Task.CompletedTask;                                   // the training of the current group
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
@@ -132,15 +130,6 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     /// <summary>For tests: the GPUs to use instead of this machine's, and the folder of their locks.</summary>
     internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
 
-    /// <inheritdoc cref="TrainerProgram.TrainsNetworks"/>
-    internal bool TrainsNetworks => _program.TrainsNetworks;
-
-    /// <inheritdoc />
-    public int Patients => _patients.Trained;
-
-    // Only set in a trainer for one group: the log that is kept if the group fails.
-    private string? KeptLog { get; init; }
-
     private bool IsAttached => _program.Command.IsEmpty;
 
     /// <summary>Ends the programs that a killed node has left running.</summary>
@@ -159,7 +148,6 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         _job = job;
         _tables.Clear();
         _hasPassedControl &= HasAccepted(job);
-        _unreadable = 0;
         var misfit = HasAccepted(job) ? null : await AcceptAsync(job);
         var isPrivate = job.Privacy.Mode != PrivacyMode.Off;
         try
@@ -173,13 +161,13 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         // No refusal may depend on the patients that the job selects. With noise, none may depend on any patient. A
         // simulation has checked the files of all its hospitals already.
         if (!isPrivate)
-            misfit ??= (_all.MayQuote ? _patients : _all.WithAllRows()).MissingFiles(job.Model);
-        if (_patients.Gaps.Length > 0 && KeptLog is null)
+            misfit ??= (_all.MayQuote ? _patients : _all.WithAllRows()).MissingFiles();
+        if (_patients.Gaps.Length > 0)
             _log(_patients.Gaps + (misfit is null ? " Training goes on without them." : ""));
-        if (isPrivate && job.Model.IsUnknownProgram)
+        if (isPrivate)
             _patients = _patients.WithFiles();
         // A simulation says this once for all hospitals. The trainer of a group knows only a part of the rows.
-        if (misfit is null && !_all.MayQuote && KeptLog is null && _all.WithoutTarget(job.Model) is { } note)
+        if (misfit is null && !_all.MayQuote && _all.WithoutTarget(job.Model) is { } note)
             _log(note);
         return new Readiness(misfit, misfit is null ? _patients.Trained : 0);
     }
@@ -206,17 +194,8 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
             update.Span.Clear();
             return TrainingResult.WithoutPatients;
         }
-        var result = await RunAsync(task, TaskKind.Training, null, files => files.ReadResult(
+        var result = await RunAsync(task, TaskKind.Training, false, files => files.ReadResult(
             task.Job.Model.Layout, task.Model.Span, update.Span, _patients), stop);
-        var unreadable = task.Job.Model.Network.Length == 0 ? 0 : _patients.TrainedRows - result.Patients;
-        if (unreadable > 0 && unreadable != _unreadable)
-            _log($"{unreadable:#,0} of the {_patients.TrainedRows:#,0} training images cannot be read. "
-                + $"They are left out. The program's log names them: {LogFile}.");
-        _unreadable = unreadable;
-        // Otherwise the hub would think that this hospital has trained.
-        if (unreadable > 0 && result.Patients == 0)
-            throw new FaultException(new Fault(FaultNumber.NoImageEncoded, "No training image can be read.",
-                _program.Where, $"The program's log says why: {LogFile}."));
         return result;
     }
 
@@ -229,54 +208,15 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         return (await TestAsync(model, draws: false, stop)).Predictions;
     }
 
-    /// <inheritdoc />
-    /// <remarks>Only for FedActors' own program for networks. The hospital draws the patients and adds the noise. The
-    /// node cannot check the sum: it trusts the program, which the hospital installed.</remarks>
-    public async ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-        CancellationToken stop)
-    {
-        var job = _job is { Model.IsUnknownProgram: false } known
-            ? known
-            : throw new InvalidOperationException("Nobody knows whether this program clips patients.");
-        var weights = new byte[job.Model.Element.Size() * model.Length];
-        job.Model.Element.Write(model.Span, weights);
-        var only = new PatientTask(_patients.RowsOf(patients.Span), clip);
-        await RunAsync(new TrainingTask(job, 0, weights, 0), TaskKind.Training, only,
-            files => files.ReadSum(job.Model.Layout, sum.Span), stop);
-    }
-
-    /// <summary>What the network sees in some images, for people at the hospital or in a simulation.</summary>
-    /// <param name="heldOut">Numbers of held-out rows, from 0.</param>
-    public async Task<IReadOnlyList<SeenImage>> ShowAsync(
-        ReadOnlyMemory<byte> model, IEnumerable<int> heldOut, CancellationToken stop)
-    {
-        var only = new PatientTask([.. heldOut.Select(row => new[] { _patients.TrainedRows + row })], Clip: null);
-        return await RunAsync(
-            new TrainingTask(_job!, 0, model, 0), TaskKind.Test, only, files => files.ReadImages(), stop);
-    }
-
     /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
-    public Task<(Predictions Predictions, IReadOnlyList<SeenImage> Pictures)> TestAndDrawAsync(
+    public Task<(Predictions Predictions, IReadOnlyList<ProgramPicture> Pictures)> TestAndDrawAsync(
         ReadOnlyMemory<byte> model, CancellationToken stop) => TestAsync(model, draws: true, stop);
-
-    /// <inheritdoc />
-    /// <remarks>Each group gets a new folder and new processes, so the program knows of no other group. A program can
-    /// leave files that nobody can delete. The proof is in src/FedActors.Core/Rounds/GroupTraining.md.</remarks>
-    /// <exception cref="FaultException">The group has no result.</exception>
-    public async ValueTask TrainGroupAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
-    {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
-        either.Token.ThrowIfCancellationRequested();
-        await (_group = TrainAloneAsync(task, group, update, either.Token));
-    }
 
     /// <inheritdoc />
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync();
-        await _group.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // A running task could start another program.
         await _turn.WaitAsync();
         await _idle.DisposeAsync();
@@ -293,15 +233,14 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     // the program must run all the same, because it may add the noise.
     private bool HasNobody(JobPlan job) => _patients.Trained == 0 && job.Privacy.Mode == PrivacyMode.Off;
 
-    private async Task<(Predictions Predictions, IReadOnlyList<SeenImage> Pictures)> TestAsync(
+    private async Task<(Predictions Predictions, IReadOnlyList<ProgramPicture> Pictures)> TestAsync(
         ReadOnlyMemory<byte> model, bool draws, CancellationToken stop)
     {
         var job = _job!;
         Predictions? control = null;
-        if (job.Model.IsUnknownProgram && !_hasPassedControl)
-            control = await RunAsync(new TrainingTask(job, 0, model, 1), TaskKind.Control, null, ReadTest, stop);
-        var only = draws ? new PatientTask([], Clip: null) : null;
-        var (test, pictures) = await RunAsync(new TrainingTask(job, 0, model, 0), TaskKind.Test, only,
+        if (!_hasPassedControl)
+            control = await RunAsync(new TrainingTask(job, 0, model, 1), TaskKind.Control, false, ReadTest, stop);
+        var (test, pictures) = await RunAsync(new TrainingTask(job, 0, model, 0), TaskKind.Test, draws,
             files => (ReadTest(files), draws ? files.ReadImages() : []), stop);
         if (control is not null && TestedWeights.CheckControl(_program, test, control) is { } differs)
         {
@@ -316,82 +255,13 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         Predictions ReadTest(TaskFiles files)
         {
             var figures = files.ReadPredictions(job, _patients);
-            if (!job.Model.IsUnknownProgram || !TestedWeights.HasFigures(figures))
+            if (!TestedWeights.HasFigures(figures))
                 return figures;
             var layout = job.Model.Layout;
             if (TestedWeights.CheckReturned(_program, layout, model.Span, files.ReadWeights(layout)) is { } changed)
                 throw new FaultException(changed);
             return figures;
         }
-    }
-
-    private async Task TrainAloneAsync(TrainingTask task, int group, Memory<byte> update, CancellationToken stop)
-    {
-        var patients = _all.Of(task.Job.Model, isPrivate: true).GroupOf(group, task.Job.Privacy.Groups!.Value)
-            .WithFiles();
-        if (patients.Trained == 0)
-        {
-            update.Span.Clear();
-            return;
-        }
-        if (IsAttached)
-        {
-            // The hospital started the program for all groups. WhatIsNotEnforced() says so.
-            _patients = patients;
-            _tables.Clear();
-            await _jobs.DeleteAsync(task.Job);
-            try
-            {
-                await TrainAsync(task, update, stop);
-            }
-            finally
-            {
-                await _jobs.DeleteAsync(task.Job);
-            }
-            return;
-        }
-        await RestAsync();
-        var groups = Directory.CreateDirectory(Path.Combine(_folder, WorkFolder.Groups));
-        foreach (var left in groups.EnumerateDirectories())                     // of a node that crashed
-            await AloneIn(left.FullName).ClearAsync(keepsLog: false);
-        await using var alone = AloneIn(Path.Combine(groups.FullName, Path.GetRandomFileName()));
-        var hasResult = false;
-        try
-        {
-            if ((await alone.PrepareAsync(task.Job, stop)).Fault is { } fault)
-                throw new FaultException(fault);
-            await alone.TrainAsync(task, update, stop);
-            hasResult = true;
-        }
-        finally
-        {
-            await alone.ClearAsync(keepsLog: !hasResult);
-        }
-
-        ProgramTrainer AloneIn(string folder) =>
-            new(_version!.Program, patients, folder, _log) { Failed = Failed, Gpus = Gpus, KeptLog = LogFile };
-    }
-
-    // Ends the program at once, and deletes whatever it could write.
-    private async Task ClearAsync(bool keepsLog)
-    {
-        _process ??= ProgramProcess.Find(_folder);
-        End("", isFriendly: false);
-        await _ending;
-        await _cleaning;
-        _line?.Dispose();
-        try
-        {
-            var log = Path.Combine(_folder, ProgramProcess.LogFile);
-            if (keepsLog && File.Exists(log))
-                File.Copy(log, KeptLog!, overwrite: true);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The disk is full. The result of the group does not depend on this.
-        }
-        if (!await Leftovers.DeleteAsync(_folder))
-            _log($"The folder of a group of patients cannot be deleted: {_folder}. Delete it yourself.");
     }
 
     private async Task CleanAsync(Func<Task> clean)
@@ -469,7 +339,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
 
     // Does a task, unless it is done already, and reads the program's result.
     private async Task<T> RunAsync<T>(
-        TrainingTask task, TaskKind kind, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
+        TrainingTask task, TaskKind kind, bool only, Func<TaskFiles, T> read, CancellationToken stop)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
         await _turn.WaitAsync(either.Token);
@@ -509,7 +379,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
     }
 
     private async Task<T> TryAsync<T>(
-        TrainingTask task, TaskKind kind, PatientTask? only, Func<TaskFiles, T> read, CancellationToken stop)
+        TrainingTask task, TaskKind kind, bool only, Func<TaskFiles, T> read, CancellationToken stop)
     {
         Directory.CreateDirectory(_folder);
         var table = await ProvidePatientsAsync(kind);
@@ -518,7 +388,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         // noise, each attempt draws a new seed, but any seed will do.
         var id = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(PlanHash.Of(task.Job))
-            .Int32(task.Round).Int64(task.Job.Privacy.Declared ? 0 : unchecked((long)task.Seed))
+            .Int32(task.Round).Int64(unchecked((long)task.Seed))
             .Digest(task.ModelHash ?? Digest.Of(task.Model.Span)).Digest(_version?.Hash ?? default).Digest(table.Hash)
             .Text($"{kind} {only}").Seal().ToString()[..32];
         if (kind != TaskKind.Training)
@@ -561,24 +431,18 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         await _ending;
         await _cleaning;
         _tables.Clear();
-        if (!IsAttached && _group.IsCompleted)
-            await WorkFolder.DeleteGroupsAsync(_folder);
         await WorkFolder.DeletePatientsAsync(_folder, IsAttached);
     }
 
-    // FedActors' own program keeps training and test apart itself, so one table serves all of its tasks.
     private async Task<WrittenTable> ProvidePatientsAsync(TaskKind kind)
     {
         var job = _job!;
-        if (!job.Model.IsUnknownProgram)
-            kind = TaskKind.Training;
         var folder = kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
         if (_tables.GetValueOrDefault(folder) is { } known && known.Kind == kind)
             return known;
         var patients = kind switch
         {
-            // Declared noise covers one row of each patient, and a script might train on the stand-ins.
-            TaskKind.Training when job.Model.IsUnknownProgram => _patients.ForTraining(!job.Privacy.Declared),
+            TaskKind.Training => _patients.ForTraining(),
             TaskKind.Control => _patients.Shuffle([.. Preparation.Of(job.Model).Target.Columns]),
             _ => _patients,
         };
@@ -613,11 +477,11 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
         _program.Where, _patients.MayQuote ? "Correct the program." : "'fedactors simulate' says what does not fit."));
 
     private async Task WorkAsync(
-        TrainingTask task, PatientTask? only, string data, TaskFiles files, CancellationToken stop)
+        TrainingTask task, bool only, string data, TaskFiles files, CancellationToken stop)
     {
         var id = files.Id;
         if (!files.IsThere)
-            files.Write(task.Job.Model.Layout, task.Model.Span, only);
+            files.Write(task.Job.Model.Layout, task.Model.Span);
         Directory.CreateDirectory(Path.Combine(_folder, ProgramProcess.Results));
         _line ??= new ProgramLine(_folder, isLocal: !IsAttached);
         var process = IsAttached ? null : await StartAsync(task.Job, id, stop);
@@ -718,7 +582,7 @@ public sealed class ProgramTrainer : ITrainer, IClipsPatients, ITrainsGroups
             .FirstOrDefault(File.Exists);
     }
 
-    private string LogFile => KeptLog ?? Path.Combine(_folder, ProgramProcess.LogFile);
+    private string LogFile => Path.Combine(_folder, ProgramProcess.LogFile);
 
     private Fault FolderFault(Exception e) => new(FaultNumber.TrainerFolderUnusable,
         $"The folder of the training program '{_program.Name}' cannot be used: {e.Message}", _folder,

@@ -100,7 +100,7 @@ internal sealed class RunningPrograms(HospitalPrograms settings) : IProgramTurns
     [
         .. from program in settings.All
            from folder in WorkFolder.List(Path.Combine(settings.Folder, program.Name))
-           where WorkFolder.MayHaveProcess(folder)
+           where ProgramProcess.HasRecord(folder)
            select new Running(folder, program.Gpus > 0, () => WorkFolder.EndProcessesAsync(folder)),
     ];
 

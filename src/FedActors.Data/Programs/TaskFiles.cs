@@ -20,7 +20,6 @@ namespace FedActors.Data.Programs;
 internal sealed record TaskFiles(string Root, string Id)
 {
     private const string Weights = "weights.safetensors";
-    private const string Rows = "rows.json";
     private const string Result = ".safetensors";
     private const string Tested = ".predictions.safetensors";
     private const string Measured = ".metrics.safetensors";
@@ -38,12 +37,9 @@ internal sealed record TaskFiles(string Root, string Id)
     public bool IsDone => File.Exists(ResultOf(Done));
 
     /// <param name="model">All numbers of the layout, in its type.</param>
-    /// <param name="only">Null to train on all patients.</param>
-    public void Write(ModelLayout layout, ReadOnlySpan<byte> model, PatientTask? only = null)
+    public void Write(ModelLayout layout, ReadOnlySpan<byte> model)
     {
         Directory.CreateDirectory(Folder);
-        if (only is not null)
-            File.WriteAllBytes(PathOf(Rows), JsonSerializer.SerializeToUtf8Bytes(only.Rows));
         File.Delete(PathOf(Weights + ".part"));
         using (var file =
             new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
@@ -84,26 +80,16 @@ internal sealed record TaskFiles(string Root, string Id)
         return weights;
     }
 
-    /// <summary>Reads a sum of clipped gradients.</summary>
-    /// <param name="sum">Overwritten.</param>
-    /// <exception cref="FormatException">The sum does not fit the model, or is not finite.</exception>
-    public bool ReadSum(ModelLayout layout, Span<double> sum)
-    {
-        using var file = Open(Result);
-        Safetensors.Read(file, layout with { Element = ElementType.Float64 }, MemoryMarshal.AsBytes(sum));
-        return TensorPrimitives.IsFiniteAll<double>(sum) ? true : throw new FormatException("The sum is not finite.");
-    }
-
     /// <summary>Reads images for people. There are none if the program drew none.</summary>
     /// <exception cref="FormatException">An image is not a PNG file, or the images are too large.</exception>
-    public IReadOnlyList<SeenImage> ReadImages()
+    public IReadOnlyList<ProgramPicture> ReadImages()
     {
         if (!File.Exists(ResultOf(Images)))
             return [];
         using var file = Open(Images);
         if (file.Length > MostImageBytes)
             throw new FormatException($"The pictures take more than {MostImageBytes >> 20} MB.");
-        var images = JsonSerializer.Deserialize<SeenImage?[]>(file, JsonSerializerOptions.Web) ?? [];
+        var images = JsonSerializer.Deserialize<ProgramPicture?[]>(file, JsonSerializerOptions.Web) ?? [];
         if (!Array.TrueForAll(images, image => image is { Image: [] or [0x89, (byte)'P', (byte)'N', (byte)'G', ..] }))
             throw new FormatException("A picture is not a PNG file.");
         return images!;

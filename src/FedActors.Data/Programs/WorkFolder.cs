@@ -12,9 +12,6 @@ internal static class WorkFolder
     /// <summary>Says whose patients the folder holds. It exists while the folder holds patients.</summary>
     public const string PatientsNameFile = "patients-of.txt";
 
-    /// <summary>Holds a work folder for the current group of patients.</summary>
-    public const string Groups = "groups";
-
     private const int NameLength = 32;
 
     public static string Name(JobPlan job) => PlanHash.Of(job).ToString()[..NameLength];
@@ -23,10 +20,6 @@ internal static class WorkFolder
     /// <param name="program">The folder trainers/TRAINER. It need not exist.</param>
     public static IEnumerable<string> List(string program) =>
         ListFolders(Path.GetFullPath(program)).Where(folder => IsName(Path.GetFileName(folder)));
-
-    /// <summary>False if no process runs in this folder.</summary>
-    public static bool MayHaveProcess(string folder) =>
-        ProgramProcess.HasRecord(folder) || ListFolders(Path.Combine(folder, Groups)).Length > 0;
 
     /// <summary>When the last task began, in UTC. Without a task: when the folder changed last.</summary>
     public static DateTime FindLastUse(string folder) =>
@@ -37,16 +30,6 @@ internal static class WorkFolder
     {
         if (ProgramProcess.Find(folder) is { } process)
             await process.EndAsync(TimeSpan.Zero);
-        foreach (var group in ListFolders(Path.Combine(folder, Groups)))
-            await EndProcessesAsync(group);
-    }
-
-    /// <summary>Deletes the patients and the result of a group that a killed node has left.</summary>
-    public static async Task DeleteGroupsAsync(string folder)
-    {
-        foreach (var group in ListFolders(Path.Combine(folder, Groups)))
-            await EndProcessesAsync(group);
-        await Leftovers.DeleteAsync(Path.Combine(folder, Groups));
     }
 
     /// <summary>Deletes patients, tasks, results and temporary files. The lasting folders and the log stay.</summary>

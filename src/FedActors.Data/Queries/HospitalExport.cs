@@ -32,8 +32,6 @@ public static class HospitalExport
     {
         foreach (var row in records.Rows)
         {
-            if (records.Table.RowsWithoutImage?.Contains(row) == true)
-                continue;
             var values = table.CreateRow();
             foreach (var (column, isText) in fields)
             {

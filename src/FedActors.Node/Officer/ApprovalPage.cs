@@ -256,8 +256,6 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             yield return "  BY HOSPITAL: its result shows this hospital's own estimates, under its name.";
         if (plan.StartFrom is { } earlier)
             yield return $"  It starts from the model of job {earlier}. Its own noise does not protect that model.";
-        if (plan.Privacy.Declared)
-            yield return "  The training program adds this noise itself. The node cannot check that.";
         if (plan.Privacy.IsDistributed)
             yield return "  The hospitals share the noise. "
                 + $"Its bound fails if more than {plan.Privacy.AssumedColluders} of them help the hub.";

@@ -55,8 +55,7 @@ public sealed class ImageGallery
         from one in _groups from row in one.Rows where _images.ContainsKey(row) group _images[row] by one.Title;
 
     /// <summary>Takes the image of one of <see cref="Rows"/>. A file that no browser can show is left out.</summary>
-    /// <param name="marked">The image with the parts that decided the answer; may be empty.</param>
-    public void Add(int row, string name, byte[] image, byte[] marked)
+    public void Add(int row, string name, byte[] image)
     {
         var (said, probability, _) = AnswerOf(row);
         var truth = (int)_answers.Truth.Labels[row];
@@ -64,7 +63,7 @@ public sealed class ImageGallery
             ? $"Model: {ResultText.Percent(probability)}. Truth: {(truth == 1 ? "yes" : "no")}."
             : $"Model: {_classes[said]}, {ResultText.Percent(probability)}. Truth: {_classes[truth]}.";
         if (SourceOf(image) is { Length: > 0 } source)
-            _images[row] = new Figure(name, caption, source, SourceOf(marked));
+            _images[row] = new Figure(name, caption, source);
     }
 
     private (int Class, double Probability, double Sureness) AnswerOf(int row)
@@ -82,7 +81,7 @@ public sealed class ImageGallery
         : file is [0x89, 0x50, ..] ? $"data:image/png;base64,{Convert.ToBase64String(file)}"
         : "";
 
-    internal sealed record Figure(string Name, string Caption, string Image, string Marked);
+    internal sealed record Figure(string Name, string Caption, string Image);
 }
 
 /// <summary>How a federation's model does on one hospital's own images.</summary>

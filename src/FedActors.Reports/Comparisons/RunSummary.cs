@@ -163,8 +163,7 @@ public sealed record PrivacySummary(
     /// hospital adds all the noise itself.</summary>
     public int Shares { get; init; } = 1;
 
-    /// <summary>What people must read beside epsilon, because it relies on the hospitals' own program or leaves out
-    /// an earlier job; else empty.</summary>
+    /// <summary>What people must read beside epsilon, because it leaves out an earlier job; else empty.</summary>
     public string Caveat { get; init; } = "";
 
     /// <summary>The difference between the two data sets that the bound compares.</summary>

@@ -65,7 +65,6 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               training-without-noise = allow
               patients-per-coefficient = 1
               modes = [patient-local, patient-distributed, hospital]
-              declared-noise = on
               epsilon-lifetime = {{SimulatedPrivacy.EpsilonLifetime}}
               minimum-count = 1
               epsilon-per-job = {{SimulatedPrivacy.EpsilonPerJob}}

@@ -124,7 +124,7 @@ public sealed class RehearsedJob
         MakeAbsolute(job["model"]!, FinishedModel.Key, file);
         if (training is not null)
         {
-            job["patients"] = Plan.Model.IsUnknownProgram ? training.Submitted.Patients : Plan.Patients;
+            job["patients"] = Plan.Model.IsProgram ? training.Submitted.Patients : Plan.Patients;
             job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
             if (Plan.SecureAggregation.RingBits != 0)
                 job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;

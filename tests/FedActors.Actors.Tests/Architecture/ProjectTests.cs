@@ -16,14 +16,12 @@ public sealed class ProjectTests
         ["Analyses"] = ["Core"],
         ["Data"] = ["Analyses"],
         ["CommandLine"] = ["Core"],
-        ["Imaging"] = ["Core"],
         ["Node"] = ["Actors", "Data", "PetabridgeCmd", "Reports"],
         ["PetabridgeCmd"] = ["Actors", "PetabridgeStub"],
         ["Reports"] = ["Analyses"],
         ["Simulation"] = ["Actors", "Data", "Reports"],
         ["Cli"] = ["CommandLine", "Node", "Simulation"],
-        ["Images"] = ["CommandLine", "Imaging", "Data"],
-        ["Torch"] = ["CommandLine", "Imaging"],
+        ["Images"] = ["CommandLine", "Data"],
     };
 
     [Test]
@@ -51,7 +49,6 @@ public sealed class ProjectTests
 
     // A lock file also lists the packages that come through other projects and packages.
     [TestCase("FedActors.Images")]
-    [TestCase("FedActors.Torch")]
     public void A_program_for_images_ships_neither_Akka_nor_Npgsql(string project)
     {
         var locked = JsonNode.Parse(File.ReadAllText(Path.Combine(Root, "src", project, "packages.lock.json")))!;

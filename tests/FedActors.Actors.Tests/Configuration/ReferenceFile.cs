@@ -13,7 +13,7 @@ internal static class ReferenceFile
     public static (string Opening, Type[] Records)[] Sections { get; } =
     [
         ("job {", [typeof(JobPlan)]),
-        ("  model {", [typeof(ModelPlan), typeof(NetworkPlan)]),
+        ("  model {", [typeof(ModelPlan)]),
         ("  training {", [typeof(TrainingPlan), typeof(ServerPlan), typeof(RobustPlan)]),
         ("  cohort {", [typeof(CohortPlan)]),
         ("  secure-aggregation {", [typeof(SecureAggregationPlan)]),
@@ -52,7 +52,7 @@ internal static class ReferenceFile
                 yield return line;
             // A key that applies to only some models or columns is commented out. Other jobs would reject it as
             // unknown.
-            var isComment = setting.Example is not null || setting.Of != 0 || declared is NetworkPlan or InputPlan;
+            var isComment = setting.Example is not null || setting.Of != 0 || declared is InputPlan;
             var value = setting.Default ?? setting.Example ?? TextOf(field.Property.GetValue(declared), setting);
             yield return $"{indent}{(isComment ? "# " : "")}{field.Key} = {value}";
         }

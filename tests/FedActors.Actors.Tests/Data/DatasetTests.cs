@@ -14,6 +14,9 @@ namespace FedActors.Actors.Tests.Data;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DatasetTests : IDisposable
 {
+    private const string Program = "model { kind = external, trainer = script, tensors = [\"weight 1\"], "
+        + "start = \"0000000000000000000000000000000000000000000000000000000000000000\" }";
+
     private const string Declared = """
         dictionary {
           age { type = number, minimum = 0, maximum = 110, step = 5, missing = [999] }
@@ -51,7 +54,7 @@ public sealed class DatasetTests : IDisposable
         var after = await Open(Start());
 
         Assert.That(Rows(after), Has.Count.EqualTo(100).And.EqualTo(Rows(before)));
-        Assert.That(after.Train.GroupOf(0, 3).Rows, Is.EqualTo(before.Train.GroupOf(0, 3).Rows));
+        Assert.That(after.Train.Table.Lots!.Value, Is.EqualTo(before.Train.Table.Lots!.Value));
     }
 
     [Test]
@@ -116,8 +119,8 @@ public sealed class DatasetTests : IDisposable
     }
 
     [TestCase("inputs = [age]", "age died")]
-    [TestCase("model.kind = cnn, patients = 100", "age sex died")]
-    [TestCase("model.kind = cnn, patients = 100, inputs = [age]", "age died")]
+    [TestCase(Program + ", patients = 100", "age sex died")]
+    [TestCase(Program + ", patients = 100, inputs = [age]", "age died")]
     public async Task A_model_or_a_program_gets_no_other_columns(string keys, string columns) => Assert.That(
         (await Open(Start(), keys)).Train.Table.Columns.Select(column => column.Name), Is.EqualTo(columns.Split(' ')));
 

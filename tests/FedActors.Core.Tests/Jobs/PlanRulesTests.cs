@@ -50,18 +50,6 @@ public sealed class PlanRulesTests
         Plan with { Privacy = Plan.Privacy with { Mode = (PrivacyMode)9 } },
     }.Select(WhatOf), Has.All.Contains("is out of range"));
 
-    [TestCase("""{"imageSize":100000}""", "image-size is out of range")]
-    [TestCase("""{"widths":[32,4096]}""", "widths is out of range")]
-    [TestCase("""{"widths":[24]}""", "model.widths does not fit")]
-    [TestCase("""{"windowCentre":40}""", "model.window-width does not fit")]
-    [TestCase("""{"augmentation":["blur"]}""", "model.augmentation does not fit")]
-    [TestCase("""{"kind":7}""", "cannot be read")]
-    [TestCase("""{"widths":null}""", "cannot be read")]
-    [TestCase("null", "cannot be read")]
-    public void A_network_that_a_job_file_cannot_declare_is_refused(string network, string why) =>
-        Assert.That(WhatOf(Plan with { Model = new ModelPlan(ModelKind.External, []) { Network = network } }),
-            Does.Contain(why));
-
     [Test]
     public void Settings_that_a_job_file_cannot_combine_are_refused() => Assert.That(new[]
     {
@@ -100,10 +88,9 @@ public sealed class PlanRulesTests
     }
 
     [Test]
-    public void Hospitals_whose_learning_rates_depend_on_different_rounds_share_no_session()
+    public void Hospitals_whose_plans_have_different_numbers_of_rounds_share_no_session()
     {
-        var network = new NetworkPlan(Schedule: RateSchedule.Cosine);
-        var model = new ModelPlan(ModelKind.External, []) { Network = $"{network}", Tensors = network.Tensors };
+        var model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] };
         Digest SessionOf(int rounds)
         {
             var plan = Plan with

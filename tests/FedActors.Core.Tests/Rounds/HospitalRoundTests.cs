@@ -126,25 +126,6 @@ public sealed class HospitalRoundTests
         Assert.That(fault?.Number, isRefused ? Is.EqualTo(FaultNumber.PrivacyNotTrained) : Is.Null);
     }
 
-    [Test]
-    public async Task An_update_with_declared_noise_is_sent_as_it_is_and_with_public_numbers_only()
-    {
-        var plan = PrivatePlans.Of(Features);
-        plan = plan with { Privacy = plan.Privacy with { Declared = true } };
-        var trainer = new Trainer((_, into) =>
-        {
-            ElementType.Float64.Write([0.5, -0.25, 2, 1], into);
-            return new TrainingResult(Patients: 7, Loss: 0.5);
-        });
-
-        Assert.That(HospitalRound.Misfit(trainer, plan), Is.Null);
-        var (_, sum) = await RunAsync(plan, trainer);
-
-        Assert.That(sum.Mean, Is.EqualTo(new[] { 0.5, -0.25, 2, 1 }).Within(1e-3));
-        Assert.That(sum.Loss, Is.NaN);
-        Assert.That(sum.TotalWeight, Is.EqualTo(100));
-    }
-
     [TestCase(1000, "charged, trained", null)]
     [TestCase(0.001, "", FaultNumber.BudgetExhausted)]
     public async Task The_trainer_starts_only_after_the_ledger_has_accepted_the_charge(

@@ -49,9 +49,6 @@ public sealed class JobPrivacyTests
         Plan.Privacy with { AssumedColluders = 0 },
         Plan.Privacy with { MinimumSurvivorShare = 0.5 },
         Plan.Privacy with { PatientId = "patient" },
-        Plan.Privacy with { Groups = 20 },
-        Plan.Privacy with { Declared = true },
-        Plan.Privacy with { GroupTime = TimeSpan.FromMinutes(2) },
     ];
 
     [TestCaseSource(nameof(Changes))]
@@ -87,29 +84,6 @@ public sealed class JobPrivacyTests
             }, FaultNumber.NoiseShareTooSmall, "noise-multiplier"),
     ];
 
-    private static IEnumerable<TestCaseData> MisfitsOfGroups() =>
-    [
-        new(External with { Privacy = External.Privacy with { Groups = null } }, FaultNumber.PrivacyNotTrained, "groups"),
-        new(External with { Privacy = External.Privacy with { SamplingRate = 0.5 } }, FaultNumber.ModeNeedsOtherSettings,
-            "sampling-rate"),
-        new(External with { Privacy = External.Privacy with { Mode = PrivacyMode.Hospital } },
-            FaultNumber.ModeNeedsOtherSettings, "groups"),
-        new(External with { Privacy = External.Privacy with { GroupTime = TimeSpan.FromHours(2) } },
-            FaultNumber.ModeNeedsOtherSettings, "group-time"),
-        new(External with { Cohort = External.Cohort with { MinimumSampleShare = 0.5 } },
-            FaultNumber.ModeNeedsOtherSettings, "groups"),
-        new(External with { SecureAggregation = External.SecureAggregation with { WeightCap = 10 } },
-            FaultNumber.ModeNeedsOtherSettings, "groups"),
-        new(Shared with { Privacy = Shared.Privacy with { Groups = 20 } }, FaultNumber.ModeNeedsOtherSettings, "groups"),
-        new(Declared with { Privacy = Declared.Privacy with { Mode = PrivacyMode.PatientDistributed } },
-            FaultNumber.ModeNeedsOtherSettings, "declared"),
-        new(Declared with { Model = Plan.Model }, FaultNumber.ModeNeedsOtherSettings, "declared"),
-        new(Declared with { Privacy = Declared.Privacy with { Groups = 20 } }, FaultNumber.ModeNeedsOtherSettings, "groups"),
-        new(Declared with { Privacy = Declared.Privacy with { Epsilon = 2, NoiseMultiplier = null } },
-            FaultNumber.ModeNeedsOtherSettings, "noise-multiplier"),
-    ];
-
-    [TestCaseSource(nameof(MisfitsOfGroups))]
     [TestCaseSource(nameof(Misfits))]
     public void Privacy_settings_that_conflict_with_the_rest_of_the_job_are_refused(
         JobPlan plan, FaultNumber number, string key) =>
@@ -153,38 +127,26 @@ public sealed class JobPrivacyTests
         Assert.That(JobPrivacy.Warnings(Shared, 10), Is.Empty);
     }
 
-    [Test]
-    public void Groups_suit_tiny_models_only()
+    [TestCase(PrivacyMode.PatientLocal)]
+    [TestCase(PrivacyMode.PatientDistributed)]
+    public void A_program_can_have_noise_for_whole_hospitals_only(PrivacyMode forPatients)
     {
-        Assert.That(JobPrivacy.Faults(External, 10, "job.conf"), Is.Empty);
-        Assert.That(JobPrivacy.Warnings(External, 10), Is.Empty);
-        var large = External with { Model = External.Model with { Tensors = ["weight 100000"] } };
-        Assert.That(JobPrivacy.Warnings(large, 10).Single(), Does.Contain("tiny models"));
-    }
+        var refused = External with { Privacy = External.Privacy with { Mode = forPatients } };
+        var accepted = External with { Privacy = External.Privacy with { Mode = PrivacyMode.Hospital } };
 
-    [Test]
-    public void Declared_noise_costs_as_much_as_enforced_noise_and_gets_a_warning()
-    {
-        var terms = JobPrivacy.Terms(Declared, cohort: 10);
-        Assert.That(JobPrivacy.Faults(Declared, 10, "job.conf"), Is.Empty);
-        Assert.That(terms.Release, Is.EqualTo(new DpEvent.DeclaredGaussian(0.2, 3, 5)));
-        var enforced = Plan with { Privacy = Plan.Privacy with { Epsilon = null, NoiseMultiplier = 3 } };
-        Assert.That(terms.Cost, Is.EqualTo(JobPrivacy.Terms(enforced, 10).Cost));
-        Assert.That(JobPrivacy.Warnings(Declared, 10), Has.Some.Contains("declared by the trainer, not enforced"));
-    }
+        var fault = JobPrivacy.Faults(refused, 10, "job.conf").Single();
 
-    private static JobPlan Declared => Plan with
-    {
-        Model = new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
-        Privacy = Plan.Privacy with { Epsilon = null, NoiseMultiplier = 3, Declared = true },
-    };
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.PrivacyNotTrained));
+        Assert.That(fault.Where, Is.EqualTo("job.conf: job.privacy.mode"));
+        Assert.That(JobPrivacy.Faults(accepted, 10, "job.conf"), Is.Empty);
+    }
 
     private static JobPlan External => Shared with
     {
         Model = new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
         Training = Plan.Training,                                               // the program takes its own steps
         Cohort = Plan.Cohort with { Deadline = TimeSpan.FromDays(1) },
-        Privacy = Shared.Privacy with { Groups = 20, SamplingRate = 1 },
+        Privacy = Shared.Privacy with { SamplingRate = 1 },
     };
 
     private static JobPlan Shared => Plan with

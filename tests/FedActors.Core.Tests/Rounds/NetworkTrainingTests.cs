@@ -176,14 +176,10 @@ public sealed class NetworkTrainingTests
         Assert.That(sum.Failed, Is.Zero);
     }
 
-    [TestCase(PrivacyMode.Hospital, null, false)]
-    [TestCase(PrivacyMode.PatientDistributed, 2, false)]
-    [TestCase(PrivacyMode.PatientLocal, 2, false)]
-    [TestCase(PrivacyMode.PatientLocal, null, true)]
-    public async Task With_noise_statistics_change_no_byte_that_is_sent_and_keep_their_start_values(
-        PrivacyMode mode, int? groups, bool isDeclared)
+    [Test]
+    public async Task With_noise_statistics_change_no_byte_that_is_sent_and_keep_their_start_values()
     {
-        var plan = WithNoise(mode, groups, isDeclared);
+        var plan = WithNoise(PrivacyMode.Hospital);
         var usual = TestRound.Of(plan, new Stepper(0, 20, (_, weights) => weights[Weight] = 0.25f));
         var measured = TestRound.Of(plan, new Stepper(0, 20, (_, weights) =>
         {
@@ -205,12 +201,14 @@ public sealed class NetworkTrainingTests
     [Test]
     public async Task With_noise_only_the_hospital_learns_which_tensor_exceeded_the_range()
     {
-        var plan = WithNoise(PrivacyMode.PatientLocal, groups: null, isDeclared: true);
-        var round = TestRound.Of(plan, new Stepper(0, 20, (_, weights) => weights[Temperature] = 1e4f));
+        var plan = WithNoise(PrivacyMode.PatientLocal);
+        // With such long steps, the noise alone leaves the range.
+        plan = plan with { Training = plan.Training with { LearningRate = 1e6 } };
+        var round = TestRound.Of(plan, new Stepper(0, 20, (_, _) => 0));
 
         var (outcome, sum) = await round.RunAsync();
 
-        Assert.That(outcome.TensorBeyond, Is.EqualTo("temperature"));
+        Assert.That(outcome.TensorBeyond, Is.EqualTo("conv.weight"));
         Assert.That(round.Code.Words, Is.EqualTo(plan.UpdateLength + FixedPointCode.HiddenCoordinates));
         Assert.That(sum.Shortened, Is.Zero);
     }
@@ -253,10 +251,10 @@ public sealed class NetworkTrainingTests
         Assert.That(PlanCheck.Faults(named, hospitals, 3, "job.conf").Single().What, Does.Contain("'EMA.*'"));
     }
 
-    private static JobPlan WithNoise(PrivacyMode mode, int? groups, bool isDeclared) =>
+    private static JobPlan WithNoise(PrivacyMode mode) =>
         new Federation([20, 20, 20]).Plan with
         {
-            Privacy = new PrivacyPlan(mode) { NoiseMultiplier = 1, Groups = groups, Declared = isDeclared },
+            Privacy = new PrivacyPlan(mode) { NoiseMultiplier = 1 },
         };
 
     /// <summary>Hospitals and hub without actors and masks.</summary>
@@ -332,8 +330,10 @@ public sealed class NetworkTrainingTests
     }
 
     /// <summary>Changes a copy of the model, and subtracts in binary32, as the node does for a program.</summary>
-    private sealed class Stepper(int hospital, int patients, Training train) : ITrainer, ITrainsGroups
+    private sealed class Stepper(int hospital, int patients, Training train) : ITrainer, IClipsPatients
     {
+        public int Patients => patients;
+
         public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, patients));
 
@@ -347,9 +347,13 @@ public sealed class NetworkTrainingTests
             return ValueTask.FromResult(new TrainingResult(patients, loss));
         }
 
-        public async ValueTask TrainGroupAsync(
-            TrainingTask task, int group, Memory<byte> update, CancellationToken stop) =>
-            await TrainAsync(task, update, stop);
+        public ValueTask ClippedSumAsync(
+            ReadOnlyMemory<double> model, ReadOnlyMemory<int> drawn, double clip, Memory<double> sum,
+            CancellationToken stop)
+        {
+            sum.Span.Clear();
+            return ValueTask.CompletedTask;
+        }
 
         public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             throw new NotSupportedException();

@@ -48,11 +48,6 @@ public sealed class PolicyRulesTests
         new(Policy, Plan with { Privacy = new PrivacyPlan(PrivacyMode.Off) }, "without-noise",
             FaultNumber.ModeNotAllowed),
         new(Policy with { Modes = [PrivacyMode.PatientDistributed] }, Plan, "modes", FaultNumber.ModeNotAllowed),
-        new(Policy, Plan with
-        {
-            Model = new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
-            Privacy = Plan.Privacy with { Epsilon = null, NoiseMultiplier = 5, Declared = true },
-        }, "declared-noise", FaultNumber.ModeNotAllowed),
         new(Policy, Plan with { Privacy = Plan.Privacy with { Epsilon = 2.01 } }, "epsilon-per-job",
             FaultNumber.JobBudgetAbovePolicy),
         new(Policy, Plan with { Privacy = Plan.Privacy with { Delta = 1.1e-6 } }, "delta-per-job",

@@ -21,7 +21,7 @@ internal static class TestRound
         var offer = new RoundProtocol.RoundOffered(new RoundId(plan.Name, 1, 1), plan, default, model.Hash,
             [.. Enumerable.Range(0, hospitals).Select(i => new HospitalId($"h{i}"))]);
         var privacy = new RoundPrivacy(new EmptyLedger(), new PrivacyBudget(epsilon, 0.5), NominalPatients: 100,
-            new SeededSource(7), new FakeTimeProvider(), HidesTime: false, OwnKey: null);
+            new SeededSource(7), new FakeTimeProvider(), OwnKey: null);
         var code = RoundCode.Choose(plan, round: 1, hospitals, plan.UpdateLength);
         return new HospitalRound(offer.Cohort[0], trainer, offer, model, code, UsualPatients, privacy, []);
     }

@@ -36,7 +36,7 @@ internal sealed class HospitalNode : Node
             Releases = Releases,
             Studies = new SiteStudies(Officer, new StudyReader(scenario.ReadJob, Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
-            Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time) { HidesTime = false },
+            Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
         };
         Officer.Add(new StudyEvent.PopulationRecorded(default, Population.Identify(Ledger.Ledger), "", ""));
     }

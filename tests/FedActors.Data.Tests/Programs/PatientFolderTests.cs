@@ -1,9 +1,7 @@
 using System.IO.Compression;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Data.Drafting;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
@@ -73,7 +71,7 @@ public sealed class PatientFolderTests
         Zip("berlin.zip", "images/a.png");
         Zip("milan.zip", "images/a.png");
 
-        var fault = new PatientFolder(Rows(0), Rows(), _disk.Query("")).MissingFiles(Script);
+        var fault = new PatientFolder(Rows(0), Rows(), _disk.Query("")).MissingFiles();
 
         Assert.That(fault?.Fix, Does.Contain("two zip archives"));
     }
@@ -94,23 +92,9 @@ public sealed class PatientFolderTests
     {
         _disk.Write("images/a.png", "A");
         var source = _disk.Query("") with { MayQuote = isScreen };
-        var fault = new PatientFolder(Rows(0), Rows(1), source).MissingFiles(Script)!;
+        var fault = new PatientFolder(Rows(0), Rows(1), source).MissingFiles()!;
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.DataFileMissing));
         Assert.That($"{fault}", isScreen ? Does.Contain("images/b.png") : Does.Not.Contain("b.png"));
-    }
-
-    [Test]
-    public void A_network_trains_without_the_images_that_do_not_exist()
-    {
-        var network = Script with { Network = $"{new NetworkPlan()}" };
-        var nothing = new PatientFolder(Rows(0), Rows(1), _disk.Query(""));
-        Assert.That(nothing.MissingFiles(network)?.Number, Is.EqualTo(FaultNumber.DataFileMissing));
-        _disk.Write("images/a.png", "A");
-        var some = new PatientFolder(Rows(0), Rows(1), _disk.Query(""));
-        some.WriteTo(Target);
-
-        Assert.That(some.MissingFiles(network), Is.Null);
-        Assert.That(File.Exists(Path.Combine(Target, "images", "a.png")));
     }
 
     [Test]
@@ -125,22 +109,18 @@ public sealed class PatientFolderTests
             File.CreateSymbolicLink(gone, "nowhere.png");
         folder.WriteTo(Target);
         Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
-        Assert.That(folder.Of(Network("age"), isPrivate: true).Gaps, Is.Empty, "no patient has such a target");
-        Assert.That(folder.Of(Script with { Meaning = Network("age").Meaning }, isPrivate: false).Gaps, Does.StartWith("1 of the 1"));
+        Assert.That(folder.Of(ScriptFor("age"), isPrivate: false).Gaps, Does.StartWith("1 of the 1"));
     }
 
-    [TestCase(null, false)]
-    [TestCase(null, true)]
-    [TestCase("unsure", true)]
-    [TestCase("2", false)]
-    public void A_network_gets_no_image_whose_label_is_neither_yes_nor_no(string? label, bool isPrivate)
+    [Test]
+    public void A_program_gets_no_image_without_a_label([Values] bool isPrivate)
     {
-        Labelled("1", label, "0").Of(Network("sick"), isPrivate).WriteTo(Target);
+        Labelled("1", null, "0").Of(ScriptFor("sick"), isPrivate).WriteTo(Target);
         Assert.That(File.ReadAllText(Path.Combine(Target, "patients.csv")), Is.EqualTo("file,sick,held_out\n0.png,1,0\n2.png,0,0\n"));
     }
 
     [Test]
-    public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, null).WithoutTarget(Network("sick")),
+    public void The_log_of_a_node_names_the_rows_without_a_label() => Assert.That(Labelled("1", null, null).WithoutTarget(ScriptFor("sick")),
         Is.EqualTo("Records without a value in the target 'sick': 2 (row 2, row 3). They are left out."));
 
     [Test]
@@ -202,7 +182,7 @@ public sealed class PatientFolderTests
 
         var patients = new PatientFolder(new Records(table, [0], [0]), new Records(table, [], []), _disk.Query(""));
 
-        Assert.That(patients.MissingFiles(Script)?.What, Does.Contain("'mask'").And.Not.Contain("'scan'"));
+        Assert.That(patients.MissingFiles()?.What, Does.Contain("'mask'").And.Not.Contain("'scan'"));
     }
 
     private PatientFolder Labelled(params string?[] labels)
@@ -212,8 +192,8 @@ public sealed class PatientFolderTests
         return new PatientFolder(records, new Records(records.Table, [], []), _disk.Query("") with { MayQuote = false });
     }
 
-    private static ModelPlan Network(string target) =>
-        new Preparation([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }).In(Script with { Network = $"{new NetworkPlan()}" });
+    private static ModelPlan ScriptFor(string target) =>
+        new Preparation([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }).In(Script);
 
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 
@@ -223,44 +203,6 @@ public sealed class PatientFolderTests
         var records = MadeUpColumns.RecordsOf(1, MadeUpColumns.Words("file", name));
         var fault = Assert.Throws<FaultException>(() => _ = new PatientFolder(records, records, _disk.Query("")))!.Faults[0];
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.ValueNotAllowed));
-    }
-
-    [Test]
-    public void One_patient_changes_the_files_of_one_group_only()
-    {
-        const int Groups = 5;
-        double[] ages = [.. Enumerable.Range(0, 40).Select(i => 40 + i / 4.0)];
-        var all = TablesOf(new Column("age", ages));
-        // The word of the last patient turns the whole column into text.
-        var odd = TablesOf(MadeUpColumns.Words("age", [.. ages[..^1].Select(age => $"{age:0.00}"), "unknown"]));
-        Assert.That(all.Zip(odd).Count(pair => pair.First != pair.Second), Is.EqualTo(1));
-        Assert.That(all.Sum(table => table.Count(c => c == '\n') - 1), Is.EqualTo(40), "each patient is in one group");
-
-        string[] TablesOf(Column age)
-        {
-            var patients = MadeUpColumns.Words("patient", Enumerable.Range(0, 40).Select(i => $"p{i}"));
-            var declared = new DataDictionary(new DeclaredColumn("age", ColumnType.Number) { Missing = ["unknown"] });
-            var table = new DictionaryCheck(new Table([age, patients], 40), _disk.Query("")).Apply(declared);
-            var own = Cohort.Of(table, new HospitalId("own"),
-                new KeyedHoldout(new byte[KeyedHoldout.KeyBytes]), "").Hospitals.Single();
-            var folder = new PatientFolder(own.Train, own.Test, _disk.Query(""));
-            return [.. Enumerable.Range(0, Groups).Select(group =>
-            {
-                folder.GroupOf(group, Groups).WriteTo(Target);
-                return File.ReadAllText(Path.Combine(Target, "patients.csv"));
-            })];
-        }
-    }
-
-    [Test]
-    public void A_group_has_its_own_files_only()
-    {
-        _disk.Write("images/a.png", "A");
-        _disk.Write("images/b.png", "B");
-        var table = Rows().Table with { Lots = new Lazy<ulong[]>([0, ulong.MaxValue]) };
-        new PatientFolder(Rows(0) with { Table = table }, Rows(1) with { Table = table }, _disk.Query(""))
-            .GroupOf(1, 2).WriteTo(Target);
-        Assert.That(Directory.GetFiles(Path.Combine(Target, "images")).Select(Path.GetFileName), Is.EqualTo(["b.png"]));
     }
 
     // Each file holds its own name.

@@ -92,32 +92,6 @@ public sealed class ProgramIsolationTests : IDisposable
         Assert.That(await RunAsync(trainer, Job, stop), Is.EqualTo(2), "the first job's folder, and runs in it");
     }
 
-    [Test]
-    public async Task Groups_of_patients_have_no_folder_that_lasts(CancellationToken stop)
-    {
-        await using var trainer = Open(Write(CountsItsTasks));
-        var job = Job with { Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 4) { Groups = 1 } };
-        await trainer.PrepareAsync(job, stop);
-
-        foreach (var round in new[] { 1, 2 })
-        {
-            var update = new byte[sizeof(double)];
-            await trainer.TrainGroupAsync(new TrainingTask(job, round, new byte[sizeof(double)], 7), 0, update, stop);
-            Assert.That(MemoryMarshal.Read<double>(update), Is.EqualTo(1));
-        }
-    }
-
-    [Test]
-    public async Task The_next_job_finds_nothing_of_a_group_whose_node_crashed(CancellationToken stop)
-    {
-        var left = Directory.CreateDirectory(Path.Combine(Folder, "groups", "crashed", "data"));
-        await using var trainer = Open(Write(CountsItsTasks));
-
-        await RunAsync(trainer, Job, stop);
-
-        Assert.That(left.FullName, Does.Not.Exist);
-    }
-
     [TestCase(29, 1)]
     [TestCase(31, 0)]
     public async Task A_jobs_folder_is_deleted_30_days_after_its_last_task(int days, int kept, CancellationToken stop)
@@ -223,7 +197,6 @@ public sealed class ProgramIsolationTests : IDisposable
     private ProgramTrainer Open(TrainerProgram program, TimeProvider? clock = null)
     {
         var records = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
-        records = records with { Table = records.Table with { Lots = new Lazy<ulong[]>([0]) } };
         var patients = new PatientFolder(records, records with { Rows = [], Patients = [] }, _disk.Query(""));
         return new ProgramTrainer(program, patients, Folder, _ => { }, clock);
     }

@@ -83,15 +83,6 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task A_network_without_a_readable_image_has_failed(CancellationToken stop)
-    {
-        await using var trainer = await TrainerOf("reads no image");
-        var job = Plan with { Model = Plan.Model with { Network = $"{new NetworkPlan()}" } };
-        Assert.That(async () => await trainer.TrainAsync(new TrainingTask(job, 1, BytesOf(1, 2, 3, 4), 7), new byte[32], stop),
-            Throws.TypeOf<FaultException>().With.Message.Contain("No training image can be read"));
-    }
-
-    [Test]
     public async Task A_closed_trainer_starts_no_program(CancellationToken stop)
     {
         var trainer = await TrainerOf("trains");
@@ -280,36 +271,6 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task Groups_of_patients_learn_nothing_of_each_other(CancellationToken stop)
-    {
-        await using var trainer = await TrainerOf([Python, "trainer.py", "leaves notes", Path.GetRandomFileName()]);
-        var seen = new List<double[]>();
-        for (var group = 0; group < 3; group++)
-            seen.Add(await TrainGroupAsync(trainer, group, stop));
-        Assert.That(Directory.GetFileSystemEntries(Path.Combine(_disk.Folder, "trainer", "groups")), Is.Empty);
-        Assert.That(seen.Select(one => one[1]), Is.EqualTo(new double[] { 3, 0, 2 }), "patients");
-        Assert.That(trainer.WhatIsNotEnforced(), Is.Empty);
-        Assert.That(seen.Select(one => one[0]), Is.All.Zero, "notes of other groups");
-    }
-
-    [TestCase("the group is late")]
-    [TestCase("the node stops")]
-    public async Task A_group_ends_with_its_processes(string why, CancellationToken stop)
-    {
-        var unlikely = Path.GetRandomFileName();
-        await using var trainer = await TrainerOf([Python, "trainer.py", "hangs", unlikely]);
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var group = TrainGroupAsync(trainer, 0, late.Token);
-        while (ProcessesWith(unlikely).Count == 0)
-            await Task.Delay(10, stop);
-        if (why == "the node stops")
-            await trainer.DisposeAsync();
-        await late.CancelAsync();
-        Assert.CatchAsync<OperationCanceledException>(() => group);
-        Assert.That(ProcessesWith(unlikely), Is.Empty);
-    }
-
-    [Test]
     public async Task A_missing_program_is_named([Values("no-such-program", "trainer.py")] string missing)
     {
         await using var trainer = Trainer([missing == "trainer.py" ? Python : missing], program => program with
@@ -344,7 +305,7 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task A_program_that_the_hospital_starts_trains_on_one_group_after_another(CancellationToken stop)
+    public async Task A_program_that_the_hospital_starts_trains_round_after_round(CancellationToken stop)
     {
         var shared = Directory.CreateDirectory(Path.Combine(_disk.Folder, "shared")).FullName;
         await using var trainer = Trainer([], program => program with { Meets = shared });
@@ -354,11 +315,8 @@ public sealed class ProgramTrainerTests
         using var program = Process.Start(start)!;
         try
         {
-            foreach (var (group, rows) in new[] { (0, 3), (2, 2) })
-            {
-                Assert.That(await TrainGroupAsync(trainer, group, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
-                Assert.That(File.ReadLines(Path.Combine(shared, "data", "patients.csv")).Count(), Is.EqualTo(1 + rows));
-            }
+            Assert.That(await TrainAsync(trainer, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
+            Assert.That(await TrainAsync(trainer, 2, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
         }
         finally
         {
@@ -367,38 +325,11 @@ public sealed class ProgramTrainerTests
     }
 
     [Test]
-    public async Task The_hospitals_log_says_if_groups_depend_on_the_program()
-    {
-        var program = ProgramOf([]) with { Meets = Path.Combine(_disk.Folder, "shared") };
-        var job = Plan with
-        {
-            Model = new ModelPlan(ModelKind.External, []) { Trainer = program.Name, Tensors = ["weight 4"] },
-            Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 4) { Groups = 2 },
-        };
-        Assert.That(await PrepareAtNodeAsync(job, [program]), Is.Null);
-        Assert.That(_log, Has.Some.StartsWith("Trainer trusted"));
-    }
-
-    [Test]
     public async Task A_hospital_without_the_jobs_trainer_names_it([Values] bool hasOthers)
     {
         var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Trainer = "unknown" } };
         var fault = await PrepareAtNodeAsync(job, hasOthers ? [ProgramOf([Python, "trainer.py"])] : []);
         Assert.That(fault!.What, Does.Contain("has no trainer 'unknown'"));
-    }
-
-    [TestCase("trainer.py", false)]
-    [TestCase("/opt/torch/fedactors-torch.dll", true)]
-    public async Task A_job_cannot_make_the_node_trust_any_program_to_clip_patients(string file, bool isTrusted)
-    {
-        var program = ProgramOf([Python, file]) with { Name = "torch" };
-        var job = Plan with
-        {
-            Model = new ModelPlan(ModelKind.External, []) { Trainer = "torch", Network = $"{new NetworkPlan()}" },
-            Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4),
-        };
-        var fault = await PrepareAtNodeAsync(job, [program]);
-        Assert.That($"{fault}".Contains("is not fedactors-torch"), Is.Not.EqualTo(isTrusted));
     }
 
     [Test]
@@ -480,10 +411,6 @@ public sealed class ProgramTrainerTests
     private PatientFolder Patients()
     {
         var records = MadeUpColumns.RecordsOf(5, new Column("age", [50, 60, 70, double.NaN, 90]));
-        records = records with
-        {
-            Table = records.Table with { Lots = new Lazy<ulong[]>([0, 0, ulong.MaxValue, 0, ulong.MaxValue]) },
-        };
         return new PatientFolder(
             records with { Rows = [0, 1, 2], Patients = [0, 1, 2] }, records with { Rows = [3, 4], Patients = [0, 1] },
             _disk.Query(""));
@@ -517,14 +444,6 @@ public sealed class ProgramTrainerTests
         var task = new TrainingTask(Plan, round, BytesOf(1, 2, 3, round), 7) { Progress = progress };
         var result = await trainer.TrainAsync(task, update, stop);
         Assert.That(result.HasFailed, Is.False);
-        return MemoryMarshal.Cast<byte, double>(update).ToArray();
-    }
-
-    private static async Task<double[]> TrainGroupAsync(ProgramTrainer trainer, int group, CancellationToken stop)
-    {
-        var update = new byte[4 * sizeof(double)];
-        var job = Plan with { Privacy = Plan.Privacy with { Groups = 3 } };
-        await trainer.TrainGroupAsync(new TrainingTask(job, 1, BytesOf(1, 2, 3, 4), 7), group, update, stop);
         return MemoryMarshal.Cast<byte, double>(update).ToArray();
     }
 

@@ -44,7 +44,7 @@ def train(line, lines, task):
         header = file.read(8)
         header += file.read(int.from_bytes(header, "little"))
         weights = struct.unpack("<4d", file.read())
-    result = [weight + 1 for weight in weights]
+    result = [weight + 1 if task["round"] > 0 else weight for weight in weights]
     if manner == "crashes" or manner == "crashes once" and is_first:
         sys.exit(3)
     if manner == "hangs":
@@ -76,16 +76,6 @@ def train(line, lines, task):
             can(lambda: open(table, "a")),
             can(lambda: os.listdir("/home")),
         ])]
-    if manner == "leaves notes":
-        places = [home, home + "/lines", home + "/results", home + "/program", tempfile.gettempdir(), "/dev/shm", "/var/tmp"]
-        notes = [place + "/fedactors-test-" + sys.argv[2] for place in places]
-        result[0] = weights[0] + sum(can(lambda note=note: open(note)) for note in notes)
-        for note in notes:
-            can(lambda note=note: open(note, "x"))
-        os.makedirs(home + "/results/locked/inner")
-        os.chmod(home + "/results/locked", 0)
-        with open(table) as file:
-            result[1] = weights[1] + len(file.readlines()) - 1
     if manner == "leaves deep folders" and is_first:
         for place in (home + "/results", tempfile.gettempdir()):
             os.chdir(place)
@@ -111,8 +101,6 @@ def train(line, lines, task):
             file.write(struct.pack("<Q", len(header)) + header + struct.pack("<4d", weights[3] / 10, 0.5, 1, 0))
     if manner == "claims too much":
         patients = 10 ** 15
-    if manner == "reads no image":
-        patients = 0
     said = {"type": "result", "task": task["task"], "patients": patients, "loss": 0.5}
     with open(result_file + ".json.part", "w") as file:
         json.dump(said, file)

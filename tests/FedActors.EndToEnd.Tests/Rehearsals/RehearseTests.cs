@@ -164,7 +164,7 @@ public sealed class RehearseTests
     [Category(Needs.Programs)]
     public void A_crashing_program_ends_the_rehearsal_although_noise_hides_the_crash_from_the_hub()
     {
-        using var job = WithProgram("crashes", "privacy { mode = patient-local, noise-multiplier = 5, declared = on }");
+        using var job = WithProgram("crashes", "privacy { mode = hospital, epsilon = 2 }");
 
         Assert.That(Rehearse(job, exitCode: 1), Does.Match("FA-8001  Node (berlin|milan|paris) .*ended with code 3"));
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);

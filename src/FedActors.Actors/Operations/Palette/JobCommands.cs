@@ -4,7 +4,6 @@ using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
@@ -205,11 +204,6 @@ public static class JobCommands
         if (plan.Privacy.Mode == PrivacyMode.Off)
             return "none";
         var promise = $"{JobPrivacy.AddUpCost(plan, JobPrivacy.Terms(plan))}";
-        // The hub does not know what each hospital's machine can enforce.
-        if (plan.Privacy.Declared)
-            promise += $", {DpEvent.DeclaredGaussian.Caveat}";
-        else if (plan.Privacy.Groups is not null)
-            promise += ", trainer trusted where a node cannot isolate it";
         if (plan.StartFrom is { } earlier)
             promise += $", plus all that the model of '{earlier}' reveals";
         return promise;

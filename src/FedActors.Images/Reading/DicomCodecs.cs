@@ -1,0 +1,196 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using JpegLibrary;
+using Sdcb.SimdCodecs.Jpeg;
+using Sdcb.SimdCodecs.Jpeg2000;
+using JpegDecoder = Sdcb.SimdCodecs.Jpeg.JpegDecoder;
+
+namespace FedActors.Images.Reading;
+
+/// <summary>The numbers of one frame, as the file stores them. The samples of a pixel stand together.</summary>
+internal sealed record StoredFrame(int Width, int Height, int Samples, ushort[] Numbers);
+
+/// <summary>Decompresses the frames of DICOM files.</summary>
+internal static class DicomCodecs
+{
+    // T.81, table B.1: the kind of compression is the last digit of the marker SOFn.
+    private const int Lossless = 3;
+
+    /// <summary>Runs of equal bytes (PS3.5, annex G).</summary>
+    /// <param name="size">The bytes of the frame.</param>
+    /// <param name="width">The bytes of a number. Each byte of it has its own segment, the highest one first.</param>
+    /// <returns>Planes of numbers, the lowest byte first.</returns>
+    public static byte[] RunLength(ReadOnlySpan<byte> packed, int size, int width)
+    {
+        var (bytes, segments) = (new byte[size], BinaryPrimitives.ReadInt32LittleEndian(packed));
+        if (segments is < 1 or > 15)
+            throw new InvalidDataException("The compressed image has no segments.");
+        var plane = size / segments;
+        for (var segment = 0; segment < segments; segment++)
+        {
+            var from = BinaryPrimitives.ReadInt32LittleEndian(packed[(4 * segment + 4)..]);
+            var to = segment / width * width * plane + width - 1 - segment % width;
+            for (var end = to + plane * width; to < end;)
+            {
+                var control = (sbyte)packed[from++];
+                if (control == -128)
+                    continue;
+                for (var run = Math.Abs(control) + 1; run > 0 && to < end; run--, to += width)
+                    bytes[to] = control < 0 ? packed[from] : packed[from++];
+                from += control < 0 ? 1 : 0;
+            }
+        }
+        return bytes;
+    }
+
+    /// <summary>Whether this is the usual JPEG: with loss, and of 8 bits.</summary>
+    public static bool IsBaseline(ReadOnlySpan<byte> jpeg) => HeadersOf(jpeg) is { Process: not Lossless, Bits: <= 8 };
+
+    /// <summary>JPEG with and without loss, of 8 to 16 bits.</summary>
+    /// <param name="isYbr">The file says that its colours are brightness, blue and red. They become RGB only if
+    /// <see cref="IsBaseline"/>.</param>
+    public static StoredFrame Jpeg(ReadOnlyMemory<byte> jpeg, int samples, bool isYbr)
+    {
+        CheckEnd(jpeg.Span);
+        var headers = HeadersOf(jpeg.Span);
+        if (headers.Process == Lossless)
+            return WithoutLoss(jpeg.ToArray(), headers);
+        if (headers.Bits > 8)
+            return Jpeg12(jpeg);
+        var info = JpegDecoder.ReadInfo(jpeg.Span);
+        var bytes = new byte[info.Width * info.Height * samples];
+        var colours = isYbr ? JpegColorTransform.YCbCr : JpegColorTransform.None;
+        JpegDecoder.DecodeTo(jpeg.Span, bytes, info.Width * samples,
+            samples == 1 ? JpegPixelFormat.Gray8 : JpegPixelFormat.Rgb24,
+            new JpegDecodeOptions { ColorTransform = colours }, JpegScale.Full, CancellationToken.None);
+        return new StoredFrame(info.Width, info.Height, samples, [.. bytes.Select(value => (ushort)value)]);
+    }
+
+    /// <summary>Checks that a JPEG stream is not cut off. The decoder would invent the rest.</summary>
+    /// <exception cref="InvalidDataException">The stream has no end marker.</exception>
+    public static void CheckEnd(ReadOnlySpan<byte> jpeg)
+    {
+        // Skip the headers, because a preview in them has its own end marker.
+        var at = 2;
+        while (at + 4 < jpeg.Length && jpeg[at] == 0xff && jpeg[at + 1] != 0xda)
+            at += jpeg[at + 1] == 0xff ? 1 : 2 + (jpeg[at + 2] << 8 | jpeg[at + 3]);
+        if (at >= jpeg.Length || jpeg[at..].IndexOf((ReadOnlySpan<byte>)[0xff, 0xd9]) < 0)
+            throw new InvalidDataException("The file ends too early.");
+    }
+
+    public static StoredFrame Jpeg2000(ReadOnlyMemory<byte> codestream, bool isHighThroughput)
+    {
+        // The decoder reads only numbers without a sign. T.800, A.5.1 and G.1.2: if the sign's bit is cleared in the
+        // header, all numbers come out larger by half of their range.
+        const int bits = 42;
+        // Some files have the stream in a JP2 file, which DICOM does not allow.
+        var start = codestream.Span.IndexOf((ReadOnlySpan<byte>)[0xff, 0x4f, 0xff, 0x51]);
+        var bytes = codestream[Math.Max(0, start)..].ToArray();
+        var isSigned = bytes[bits] >= 128;
+        for (var i = 0; isSigned && i < BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(bits - 2)); i++)
+            bytes[bits + 3 * i] &= 127;
+        var (frame, depth) = isHighThroughput ? InstalledCodecs.Jpeg2000(bytes) : Part1();
+        var half = isSigned ? 1 << (depth - 1) : 0;
+        return frame with { Numbers = Array.ConvertAll(frame.Numbers, value => (ushort)(value - half)) };
+
+        (StoredFrame, int) Part1()
+        {
+            try
+            {
+                var read = Jpeg2000Decoder.Decode(bytes);
+                return (new StoredFrame(read.Width, read.Height, read.Components, [.. read.Samples]), read.BitDepth);
+            }
+            catch (NotSupportedException)
+            {
+                return InstalledCodecs.Jpeg2000(bytes);
+            }
+        }
+    }
+
+    // Lossless JPEG stores each number's difference from a prediction. The decoder is right only for predictor 1, the
+    // left neighbour. So it decodes with predictor 1, and this method adds the same differences to the true
+    // predictions (T.81, H.1.2.1).
+    private static StoredFrame WithoutLoss(byte[] jpeg, JpegHeaders headers)
+    {
+        var (predictor, shift) = (jpeg[headers.PredictorAt], jpeg[headers.PredictorAt + 2]);
+        var hasMoreScans = jpeg.AsSpan(headers.PredictorAt).IndexOf((ReadOnlySpan<byte>)[0xff, 0xda]) >= 0;
+        if (predictor != 1 && (shift != 0 || headers.HasRestarts || hasMoreScans))
+            throw new NotSupportedException(
+                $"lossless JPEG with predictor {predictor} and restarts, several scans or a point transform");
+        jpeg[headers.PredictorAt] = 1;
+        var image = LosslessJpeg.FromMemory(jpeg);
+        var (decoded, numbers) = (image.Samples, image.Samples.ToArray());
+        var (pixel, row) = (image.Components, image.Components * image.Width);
+        // All predictors agree in the first row and in the first column.
+        for (var i = row; predictor != 1 && i < numbers.Length; i++)
+        {
+            if (i % row < pixel)
+                continue;
+            var prediction = Predict(predictor, numbers[i - pixel], numbers[i - row], numbers[i - row - pixel]);
+            numbers[i] = (ushort)((prediction + decoded[i] - decoded[i - pixel]) & ((1 << headers.Bits) - 1));
+        }
+        return new StoredFrame(image.Width, image.Height, image.Components, numbers);
+    }
+
+    // T.81, table H.1.
+    private static int Predict(int predictor, int left, int above, int corner) => predictor switch
+    {
+        2 => above,
+        3 => corner,
+        4 => left + above - corner,
+        5 => left + ((above - corner) >> 1),
+        6 => above + ((left - corner) >> 1),
+        7 => (left + above) >> 1,
+        _ => throw new InvalidDataException("The JPEG stream has an unknown predictor."),
+    };
+
+    private static StoredFrame Jpeg12(ReadOnlyMemory<byte> jpeg)
+    {
+        var decoder = new JpegLibrary.JpegDecoder();
+        decoder.SetInput(jpeg);
+        decoder.Identify();
+        var (width, height, samples) = (decoder.Width, decoder.Height, decoder.NumberOfComponents);
+        var frame = new StoredFrame(width, height, samples, new ushort[checked(width * height * samples)]);
+        decoder.SetOutputWriter(new Blocks(frame, (1 << decoder.Precision) - 1));
+        decoder.Decode();
+        return frame;
+    }
+
+    // T.81, B.2.2 to B.2.4.
+    private static JpegHeaders HeadersOf(ReadOnlySpan<byte> jpeg)
+    {
+        var (process, bits, hasRestarts) = (0, 0, false);
+        for (var at = 2; at + 4 < jpeg.Length; at += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 2)..]))
+        {
+            var marker = jpeg[at + 1];
+            if (marker is >= 0xc0 and <= 0xcf and not (0xc4 or 0xc8 or 0xcc))
+                (process, bits) = (marker & 15, jpeg[at + 4]);
+            else if (marker == 0xdd)
+                hasRestarts = BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 4)..]) > 0;
+            else if (marker == 0xda)
+                return new JpegHeaders(process, bits, hasRestarts, at + 5 + 2 * jpeg[at + 4]);
+        }
+        throw new InvalidDataException("The JPEG stream has no image.");
+    }
+
+    /// <param name="Process">The kind of compression.</param>
+    /// <param name="PredictorAt">Lossless JPEG: the place of the first scan's predictor in the stream.</param>
+    private sealed record JpegHeaders(int Process, int Bits, bool HasRestarts, int PredictorAt);
+
+    // Near sharp edges, JPEG overshoots the range of the numbers.
+    private sealed class Blocks(StoredFrame frame, int highest) : JpegBlockOutputWriter
+    {
+        public override void WriteBlock(ref short blockRef, int componentIndex, int x, int y)
+        {
+            for (var row = 0; row < 8 && y + row < frame.Height; row++)
+            {
+                for (var column = 0; column < 8 && x + column < frame.Width; column++)
+                {
+                    int number = Unsafe.Add(ref blockRef, 8 * row + column);
+                    frame.Numbers[((y + row) * frame.Width + x + column) * frame.Samples + componentIndex] =
+                        (ushort)Math.Clamp(number, 0, highest);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//  From stored pixels to pictures
+//      Grey:    stored number → the device's unit (slope, intercept) → window → 0 to 1. MONOCHROME1 is then inverted.
+//      Colour:  RGB as it is, YBR converted, palettes looked up.
+//  Source:   DICOM PS3.3, C.7.6.3 (pixels), C.11.1 (slope and intercept), C.11.2 (window).
+//  Not read: lookup tables for greys, overlays, and the windows of single frames (the first frame's is used for all).
+
+using System.Numerics.Tensors;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Images.Reading;
+
+/// <summary>The pictures in a DICOM file.</summary>
+internal sealed class DicomImage
+{
+    // Only these names may stand in a message. In a damaged file, a value can reach into the next element.
+    private static readonly string[] OtherColours =
+        ["HSV", "ARGB", "CMYK", "XYB", "YBR_PARTIAL_422", "YBR_PARTIAL_420"];
+
+    private readonly DicomFile _file;
+    private readonly PixelCoding _coding;
+    private readonly string _colours;
+    private readonly int _width, _height, _samples, _bytes, _bits;
+    private readonly bool _isSigned;
+
+    /// <exception cref="InvalidDataException">The file is damaged.</exception>
+    /// <exception cref="NotSupportedException">The file has no image, or one of a kind that the message
+    /// names.</exception>
+    public DicomImage(DicomFile file)
+    {
+        _file = file;
+        if (file.Pixels.Count == 0)
+            throw new NotSupportedException("DICOM without an image");
+        _coding = DicomSyntax.CodingOf(file.Syntax);
+        _colours = file.Text(DicomTag.PhotometricInterpretation);
+        (_width, _height) = (file.Whole(DicomTag.Columns, 0), file.Whole(DicomTag.Rows, 0));
+        _samples = file.Whole(DicomTag.SamplesPerPixel, 1);
+        var allocated = file.Whole(DicomTag.BitsAllocated, 0);
+        (_bytes, _bits) =
+            (allocated / 8, _coding == PixelCoding.Video ? 8 : file.Whole(DicomTag.BitsStored, allocated));
+        _isSigned = file.Whole(DicomTag.PixelRepresentation, 0) == 1;
+        if (allocated is not (8 or 16))
+            throw new NotSupportedException($"DICOM with {allocated}-bit numbers");
+        if (_width == 0 || _height == 0 || _bits == 0 || _bits > allocated)
+            throw new InvalidDataException("The size of the image is missing or wrong.");
+        if ((long)_width * _height > ImageReader.MostPixels)
+            throw new NotSupportedException(ImageReader.TooLarge);
+        if ((_samples, _colours) is not ((1, "MONOCHROME1" or "MONOCHROME2" or "PALETTE COLOR")
+            or (3, "RGB" or "YBR_FULL" or "YBR_FULL_422" or "YBR_RCT" or "YBR_ICT"))
+            && (_samples, _colours, _coding) is not ((3, "YBR_PARTIAL_420", PixelCoding.Video)
+                or (3, "XYB", PixelCoding.JpegXl)))
+            throw new NotSupportedException(OtherColours.Contains(_colours)
+                ? $"DICOM with the photometric interpretation '{_colours}'"
+                : "DICOM with an unknown or unsuitable photometric interpretation");
+        Frames = file.Number(DicomTag.NumberOfFrames) is not float.NaN and var frames
+            ? Math.Max(1, (int)(frames ?? 1))
+            : throw new InvalidDataException("The number of frames is not a number.");
+    }
+
+    public int Frames { get; }
+
+    public ImageFacts Facts =>
+        new($"{_width} x {_height} pixels", _bits, Frames > 1, _file.Text(DicomTag.BurnedInAnnotation) == "YES");
+
+    /// <param name="window">Replaces the file's own window, unless the file has plain greys of 8 bits.</param>
+    public IEnumerable<Picture> Read(GreyWindow? window)
+    {
+        var frames = _coding == PixelCoding.Video
+            ? InstalledCodecs.Video(_file.Pixels.Skip(1).SelectMany(part => part.ToArray()).ToArray(), _samples, Frames)
+            : Enumerable.Range(0, Frames).Select(Stored);
+        var (slopes, intercepts) =
+            (_file.Numbers(DicomTag.RescaleSlope, Frames), _file.Numbers(DicomTag.RescaleIntercept, Frames));
+        return frames.Select((frame, k) => PictureOf(frame, slopes(k) ?? 1, intercepts(k) ?? 0, window));
+    }
+
+    private Picture PictureOf(StoredFrame frame, float slope, float intercept, GreyWindow? window)
+    {
+        if (frame.Width != _width || frame.Height != _height || frame.Samples != _samples)
+            throw new InvalidDataException("The compressed image has another size than the file says.");
+        var stored = frame.Numbers;
+        TensorPrimitives.BitwiseAnd(stored, (ushort)((1 << _bits) - 1), stored);
+        if (_colours == "PALETTE COLOR")
+            return new Picture(_width, _height, 3, LookUp(stored));
+        var values = new float[stored.Length];
+        var sign = _isSigned ? 1 << (_bits - 1) : 0;
+        for (var i = 0; i < values.Length; i++)
+            values[i] = (stored[i] ^ sign) - sign;
+        if (_samples == 1)
+            ToGrey(values, slope, intercept, window);
+        else
+        {
+            TensorPrimitives.Divide(values, (1 << _bits) - 1, values);
+            if (_colours.StartsWith("YBR_FULL", StringComparison.Ordinal) && !IsDecodedToRgb)
+                ToRgb(values);
+        }
+        return new Picture(_width, _height, _samples, values);
+    }
+
+    private void ToGrey(Span<float> values, float slope, float intercept, GreyWindow? window)
+    {
+        if (float.IsNaN(slope + intercept))
+            throw new InvalidDataException("The slope or the intercept is not a number.");
+        TensorPrimitives.Multiply(values, slope, values);
+        TensorPrimitives.Add(values, intercept, values);
+        // Greys of 8 bits without slope or intercept need no window, as in a PNG file.
+        var isPlain = _bits <= 8 && slope == 1 && intercept == 0;
+        window = (isPlain ? null : window) ?? OwnWindow();
+        if (window is not null && _file.HasModalityLut)
+            throw new NotSupportedException("DICOM whose window needs a modality lookup table");
+        if (window is not null)
+            window.Apply(values);
+        else if (_bits <= 8)
+        {
+            // All greys that the file could have.
+            var (range, lowest) = ((1 << _bits) - 1, _isSigned ? -(1 << (_bits - 1)) : 0);
+            new GreyWindow(slope * (lowest + range / 2f) + intercept, slope * range, "LINEAR_EXACT").Apply(values);
+        }
+        else
+        {
+            var padding = _file.Whole(DicomTag.PixelPaddingValue, -1);
+            var (one, other) = (InUnit(padding), InUnit(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding)));
+            GreyWindow.Stretch(values, padding < 0 ? null : (Math.Min(one, other), Math.Max(one, other)));
+        }
+        if (_colours == "MONOCHROME1")
+            TensorPrimitives.Subtract(1, values, values);
+
+        float InUnit(int stored) => (_isSigned ? (short)stored : stored) * slope + intercept;
+    }
+
+    private GreyWindow? OwnWindow()
+    {
+        var shape = _file.Text(DicomTag.VoiLutFunction);
+        return _file.Number(DicomTag.WindowCenter) is { } centre && !float.IsNaN(centre)
+            && _file.Number(DicomTag.WindowWidth) is > 0 and var width
+            ? new GreyWindow(centre, width, shape.Length > 0 ? shape : "LINEAR")
+            : null;
+    }
+
+    // The inverse of PS3.3, C.7.6.3.1.2.
+    private static void ToRgb(Span<float> values)
+    {
+        for (var i = 0; i + 2 < values.Length; i += 3)
+        {
+            var (y, blue, red) = (values[i], values[i + 1] - 128 / 255f, values[i + 2] - 128 / 255f);
+            values[i] = Math.Clamp(y + 1.402f * red, 0, 1);
+            values[i + 1] = Math.Clamp(y - .344136f * blue - .714136f * red, 0, 1);
+            values[i + 2] = Math.Clamp(y + 1.772f * blue, 0, 1);
+        }
+    }
+
+    private float[] LookUp(ushort[] stored)
+    {
+        if (_file.Words(DicomTag.RedPaletteDescriptor) is not [var count, var first, var bits])
+            throw new InvalidDataException("The palette is missing.");
+        var entries = count == 0 ? 65536 : count;
+        float[][] palettes =
+        [
+            .. new[] { DicomTag.RedPalette, DicomTag.GreenPalette, DicomTag.BluePalette }
+                .Select(tag => Palette(_file.Words(tag), entries, bits)),
+        ];
+        var colours = new float[3 * stored.Length];
+        for (var i = 0; i < colours.Length; i++)
+            colours[i] = palettes[i % 3][Math.Clamp(stored[i / 3] - first, 0, entries - 1)];
+        return colours;
+    }
+
+    // Entries of 8 bits may lie in pairs.
+    private static float[] Palette(ushort[] words, int entries, int bits)
+    {
+        if (bits == 8 && words.Length == (entries + 1) / 2 && entries > 1)
+            words = [.. words.SelectMany(pair => new[] { (ushort)(pair & 255), (ushort)(pair >> 8) })];
+        if (words.Length < entries)
+            throw new NotSupportedException("DICOM with a palette in segments");
+        return [.. words.Select(word => word / (bits == 8 ? 255f : 65535f))];
+    }
+
+    private StoredFrame Stored(int frame) => _coding switch
+    {
+        PixelCoding.None => new StoredFrame(_width, _height, _samples, Unpack(Uncompressed(frame), IsPlanar)),
+        PixelCoding.RunLength => new StoredFrame(_width, _height, _samples, Unpack(
+            DicomCodecs.RunLength(Compressed(frame).Span, _width * _height * _samples * _bytes, _bytes),
+            isPlanar: true)),
+        PixelCoding.Jpeg =>
+            DicomCodecs.Jpeg(Compressed(frame), _samples, _colours.StartsWith("YBR", StringComparison.Ordinal)),
+        PixelCoding.Jpeg2000 => DicomCodecs.Jpeg2000(Compressed(frame), isHighThroughput: false),
+        PixelCoding.HighThroughput => DicomCodecs.Jpeg2000(Compressed(frame), isHighThroughput: true),
+        PixelCoding.JpegLs => InstalledCodecs.JpegLs(Compressed(frame)),
+        PixelCoding.JpegXl => InstalledCodecs.JpegXl(Compressed(frame), _samples),
+        _ => throw new NotSupportedException($"single frames of {_coding}"),
+    };
+
+    private bool IsPlanar => _file.Whole(DicomTag.PlanarConfiguration, 0) == 1;
+
+    private bool IsDecodedToRgb => _coding is PixelCoding.JpegXl or PixelCoding.Video
+        || _coding == PixelCoding.Jpeg && DicomCodecs.IsBaseline(Compressed(0).Span);
+
+    private bool HasSharedColours => _coding == PixelCoding.None && _colours == "YBR_FULL_422";
+
+    private ReadOnlySpan<byte> Uncompressed(int frame)
+    {
+        // Two pixels of YBR_FULL_422 share their colour: Y, Y, blue, red.
+        var size = (long)_width * _height * (HasSharedColours ? 2 : _samples) * _bytes;
+        var pixels = _file.Syntax == DicomSyntax.EncapsulatedUncompressed ? Compressed(frame) : _file.Pixels[0];
+        var start = _file.Syntax == DicomSyntax.EncapsulatedUncompressed ? 0 : frame * size;
+        return start + size <= pixels.Length
+            ? pixels.Span.Slice((int)start, (int)size)
+            : throw new InvalidDataException("The file ends too early.");
+    }
+
+    private ushort[] Unpack(ReadOnlySpan<byte> bytes, bool isPlanar)
+    {
+        var shift = Math.Max(0, _file.Whole(DicomTag.HighBit, _bits - 1) + 1 - _bits);
+        var stored = new ushort[_width * _height * _samples];
+        var plane = _width * _height;
+        for (var i = 0; i < stored.Length; i++)
+        {
+            var from = HasSharedColours ? i / 6 * 4 + (i % 6) switch { 0 => 0, 3 => 1, 1 or 4 => 2, _ => 3 }
+                : isPlanar ? i % _samples * plane + i / _samples
+                : i;
+            stored[i] = (ushort)((_bytes == 1 ? bytes[from] : bytes[2 * from] | bytes[2 * from + 1] << 8) >> shift);
+        }
+        return stored;
+    }
+
+    // The parts of a frame. The first part of the file is a table of the frames' offsets, which may be empty.
+    private ReadOnlyMemory<byte> Compressed(int frame)
+    {
+        var (table, parts) = (_file.Pixels[0], _file.Pixels.Skip(1).ToList());
+        if (parts.Count == Frames)
+            return parts[frame];
+        if (Frames > 1 && table.Length != 4 * Frames)
+            throw new NotSupportedException("DICOM whose frames cannot be told apart");
+        var from = Frames == 1 ? 0 : Offset(frame);
+        var to = frame + 1 < Frames ? Offset(frame + 1) : long.MaxValue;
+        var (whole, at) = (new List<byte>(), 0L);
+        foreach (var part in parts)
+        {
+            if (at >= from && at < to)
+                whole.AddRange(part.ToArray());
+            at += 8 + part.Length;
+        }
+        return whole.ToArray();
+
+        long Offset(int i) => BitConverter.ToUInt32(table.Span[(4 * i)..]);
+    }
+}
