@@ -44,7 +44,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var patients = Read(job, snapshots.Open(snapshot));
         if (job.Privacy.Mode != PrivacyMode.Off)
             OwnChecks.Run(job, patients);
-        var open = await trainers.Jobs.AddAsync(job, (ChosenTrainer)patients.Trainer);
+        var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
         return patients with { Close = open.CloseAsync };
     }
 

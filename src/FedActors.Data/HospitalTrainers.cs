@@ -22,7 +22,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
     {
         _settings = settings;
         _running = new RunningPrograms(settings);
-        _meetings = settings.All.Where(program => program.Command.IsEmpty).ToImmutableDictionary(
+        _meetings = settings.All.Where(program => program.IsAttached).ToImmutableDictionary(
             program => program.Name, program => new MeetingFolder(program.Meets, clock, settings));
         _sweep = new WorkFolderSweep(settings, Jobs, [.. _meetings.Values], clock);
     }
@@ -34,8 +34,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
 
     internal OpenJobs Jobs { get; } = new();
 
-    /// <inheritdoc cref="ProgramTrainer.Gpus"/>
-    internal (int Cards, string Folder) Gpus { get; init; } = (GpuLock.CardsHere(), Path.GetTempPath());
+    internal GpuPool Gpus { get; init; } = GpuPool.FindOnThisMachine();
 
     /// <summary>Checks a hospital's datasets, and opens its trainers. See <see cref="TrainerFactory"/>.</summary>
     /// <exception cref="FaultException">A file of a program cannot be read.</exception>
@@ -60,24 +59,24 @@ public sealed class HospitalTrainers : IAsyncDisposable
     }
 
     /// <summary>Makes the trainer of one job. Starts no program, and writes no file.</summary>
+    /// <param name="tables">Trains the models of FedActors. It refuses the job of an unknown program.</param>
     /// <param name="listPatients">Called only if a program trains the job.</param>
-    internal ChosenTrainer Open(JobPlan job, TabularTrainer tables, Func<PatientFolder> listPatients)
+    internal ITrainer Open(JobPlan job, TabularTrainer tables, Func<PatientFolder> listPatients)
     {
         var program = _settings.All.FirstOrDefault(program => program.Name == job.Model.Trainer);
         if (job.Model.Kind != ModelKind.External || program is null)
-            return new ChosenTrainer(tables, null, _settings);
+            return tables;
         var home = Path.Combine(_settings.Folder, program.Name);
         var meeting = _meetings.GetValueOrDefault(program.Name);
-        var trainer = new ProgramTrainer(
-            program, listPatients(), Path.Combine(home, WorkFolder.Name(job)), _settings.Log)
+        var site = new ProgramSite(Path.Combine(home, WorkFolder.Name(job)), _settings.Log)
         {
             Gpus = Gpus,
             Archive = home,
             ConfirmTime = _settings.ConfirmTime,
-            SharesFolder = meeting is not null,
+            IsShared = meeting is not null,
         };
         var turns = meeting ?? (IProgramTurns)_running;
-        return new ChosenTrainer(tables, new JobProgram(program.Name, trainer, turns), _settings);
+        return new JobProgram(new ProgramTrainer(program, listPatients(), site), turns, _settings);
     }
 
     // Returns what the node's log should say.
@@ -86,9 +85,23 @@ public sealed class HospitalTrainers : IAsyncDisposable
         // A hospital learns of unreadable start weights now, and not from its first job.
         foreach (var program in programs.All)
             _ = ProgramFiles.StartOf(program);
-        var descriptions = programs.All.Where(program => !program.Command.IsEmpty)
+        var descriptions = programs.All.Where(program => !program.IsAttached)
             .SelectMany(program => Describe(program, programs.Folder));
-        return [.. descriptions, .. programs.All.SelectMany(ProgramTrainer.WhatIsNotEnforced)];
+        return [.. descriptions, .. programs.All.Select(DescribeMissingIsolation).OfType<string>()];
+    }
+
+    /// <summary>Null if this machine isolates the program.</summary>
+    internal static string? DescribeMissingIsolation(TrainerProgram program)
+    {
+        if (program.IsAttached)
+            return $"The hospital itself starts the training program '{program.Name}'. "
+                + "The node does not know which code runs, and does not limit what this code reads, writes or sends.";
+        if (!Sandbox.IsHere)
+            return $"The training program '{program.Name}' is not isolated, because bubblewrap (bwrap) is missing or "
+                + "does not work here. The program can use the network, and can read and change all that the node's "
+                + "user can: keys, privacy ledger, other patients. On Linux, install bubblewrap and allow user "
+                + "namespaces.";
+        return null;
     }
 
     private static IEnumerable<string> Describe(TrainerProgram program, string folder)

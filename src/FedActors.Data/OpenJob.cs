@@ -3,13 +3,13 @@ namespace FedActors.Data;
 
 /// <summary>One view of a job. It ends only once, so a late call cannot disturb the job's next view.</summary>
 /// <param name="ended">Called after the trainer has ended.</param>
-internal sealed class OpenJob(ChosenTrainer trainer, Action ended)
+internal sealed class OpenJob(ITrainer trainer, Action ended)
 {
     private readonly Lock _gate = new();
     private Task? _ending;
 
     /// <summary>Ends the job's program, and deletes its copies of patients.</summary>
-    public Task CloseAsync() => EndOnceAsync(trainer.CloseAsync);
+    public Task CloseAsync() => trainer is JobProgram program ? EndOnceAsync(program.CloseAsync) : StopAsync();
 
     /// <summary>Ends the job's program. Its files stay, so that the next node need not repeat a task.</summary>
     public Task StopAsync() => EndOnceAsync(trainer.DisposeAsync);

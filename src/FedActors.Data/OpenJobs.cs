@@ -38,7 +38,7 @@ internal sealed class OpenJobs : IAsyncDisposable
 
     /// <summary>Records a job as open. The caller has the job's turn.</summary>
     /// <exception cref="OperationCanceledException">The node stops.</exception>
-    public async Task<OpenJob> AddAsync(JobPlan job, ChosenTrainer trainer)
+    public async Task<OpenJob> AddAsync(JobPlan job, ITrainer trainer)
     {
         var name = WorkFolder.Name(job);
         var open = new OpenJob(trainer, () => _open.TryRemove(name, out _));

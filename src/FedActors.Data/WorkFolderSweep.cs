@@ -47,7 +47,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         try
         {
             foreach (var meeting in _meetings)
-                await meeting.DeleteUnusedAsync(now - ProgramTrainer.Unused);
+                await meeting.DeleteUnusedAsync(now - WorkFolder.PatientsKeptFor);
             var programs = _settings.All.Select(program => Path.Combine(_settings.Folder, program.Name));
             foreach (var folder in programs.SelectMany(WorkFolder.List))
                 await CleanAsync(folder, now);
@@ -64,7 +64,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
         if (turn is null)
             return;
         var lastUse = WorkFolder.FindLastUse(folder);
-        if (now - lastUse < ProgramTrainer.Unused)
+        if (now - lastUse < WorkFolder.PatientsKeptFor)
             return;
         await WorkFolder.EndProcessesAsync(folder);
         await WorkFolder.DeletePatientsAsync(folder, isAttached: false);

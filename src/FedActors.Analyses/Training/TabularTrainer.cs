@@ -15,7 +15,7 @@ namespace FedActors.Analyses.Training;
 /// Trains regressions, survival models and perceptrons on a table of patients, in this process.
 /// The same job, round and patients give the same bits.
 /// </summary>
-public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
+public sealed class TabularTrainer : ITrainer, IClipsPatients
 {
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
@@ -65,8 +65,6 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
             Notes = [.. Advise(job)],
         });
     }
-
-    TabularTrainer ITrainsTables.Tables => this;
 
     /// <summary>The training patients of a job without noise; null if the hospital has none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>

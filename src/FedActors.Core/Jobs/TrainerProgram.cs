@@ -54,6 +54,9 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// <summary>The node ends a program that makes no progress for this time.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>Whether the hospital starts the program itself.</summary>
+    public bool IsAttached => Command.IsEmpty;
+
     /// <summary>Whether the hospital has agreed to run this version of the files. A program without files is installed
     /// software, which has no version to approve.</summary>
     public bool Approves(Digest version) => Files.IsEmpty || Approved is not { } approved || approved.Contains(version);

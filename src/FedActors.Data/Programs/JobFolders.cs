@@ -59,9 +59,10 @@ internal sealed class JobFolders : IAsyncDisposable
     }
 
     /// <summary>Creates the job's folder if necessary, and keeps it for 30 more days.</summary>
-    public void Use(JobPlan job)
+    /// <param name="name">See <see cref="Name"/>.</param>
+    public void Use(string name)
     {
-        var folder = Path.Combine(_trainer, Name(job));
+        var folder = Path.Combine(_trainer, name);
         Directory.CreateDirectory(folder);
         File.WriteAllBytes(folder + Used, []);
         File.SetLastWriteTimeUtc(folder + Used, _clock.GetUtcNow().UtcDateTime);
@@ -69,17 +70,17 @@ internal sealed class JobFolders : IAsyncDisposable
 
     /// <summary>Lets the relative path <c>runs</c> lead into the job's folder, unless the program's own files use this
     /// name. Call this while no program runs.</summary>
-    public void LinkRuns(JobPlan job, ProgramVersion version)
+    public void LinkRuns(string name, ProgramVersion version)
     {
         var link = new FileInfo(Path.Combine(_trainer, version.Name, Runs));
         if (link.LinkTarget is not null)
             link.Delete();
         if (OperatingSystem.IsWindows() || Path.Exists(link.FullName))
             return;
-        var runs = Path.Combine(_trainer, Name(job), Runs);
+        var runs = Path.Combine(_trainer, name, Runs);
         if (!Path.Exists(runs))
             Directory.CreateDirectory(runs);
-        link.CreateAsSymbolicLink($"../../{Name(job)}/{Runs}");
+        link.CreateAsSymbolicLink($"../../{name}/{Runs}");
     }
 
     /// <summary>Deletes a folder whose time is over, and logs this.</summary>

@@ -5,18 +5,24 @@ using FedActors.Core.Rounds;
 namespace FedActors.Data.Programs;
 
 /// <summary>One job's program at a node. Each task takes a turn. A check of readiness takes none.</summary>
-internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTurns turns) : ITrainer
+/// <param name="settings">Describes the programs, and has the hospital's own log.</param>
+internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, HospitalPrograms settings) : ITrainer
 {
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
     private Task _work = Task.CompletedTask;
 
-    /// <summary>The program's name in the node file.</summary>
-    public string Name => name;
+    private string Name => trainer.Choice.Program.Name;
 
-    public ProgramTrainer Trainer => trainer;
-
-    public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) => trainer.PrepareAsync(job, stop);
+    public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
+    {
+        if (job.Model.Trainer != Name)
+            return new Readiness(TabularTrainer.NoProgram(job.Model), 0);
+        var isNewPlan = !trainer.Choice.HasAccepted(PlanHash.Of(job));
+        if (isNewPlan && UseNewestSettings() is { } obstacle)
+            return new Readiness(Refuse(obstacle), 0);
+        return await trainer.PrepareAsync(job, stop);
+    }
 
     public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
     {
@@ -33,7 +39,7 @@ internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTu
     }
 
     /// <summary>Ends the program, and deletes its copies of patients.</summary>
-    public async Task CloseAsync()
+    public async ValueTask CloseAsync()
     {
         await DisposeAsync();
         await turns.LeaveAsync(trainer);
@@ -47,6 +53,33 @@ internal sealed class JobProgram(string name, ProgramTrainer trainer, IProgramTu
             work = _work;
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await trainer.DisposeAsync();
+    }
+
+    // Returns why the trainer cannot use the settings; null if it can.
+    private string? UseNewestSettings()
+    {
+        try
+        {
+            var newest = settings.ReadAgain().FirstOrDefault(program => program.Name == Name);
+            if (newest is null)
+                return "The node file no longer has this trainer.";
+            if (!trainer.Choice.TryUse(newest))
+                return "The trainer's key folder has changed. This change needs a restart of the node.";
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Message;
+        }
+    }
+
+    // The hub reads the fault, so only the hospital's log quotes the node file.
+    private Fault Refuse(string reason)
+    {
+        settings.Log($"New jobs cannot use the training program '{Name}': {reason}");
+        return new Fault(FaultNumber.TrainerMissing,
+            $"This hospital cannot use its settings for the training program '{Name}'.", "node.hospital.trainers",
+            "The hospital's log says why.");
     }
 
     // The thread pool does the work. So the turn ends even if the caller is an actor that stops.

@@ -19,7 +19,7 @@ internal sealed class MeetingFolder(string folder, TimeProvider clock, HospitalP
     {
         using var turn = await Turn.TakeAsync(_turns, stop);
         if (_owner is not null && _owner != trainer)
-            await _owner.LeaveFolderAsync();
+            await _owner.Tasks.LeaveFolderAsync();
         _owner = trainer;
         await work();
     }
@@ -32,7 +32,7 @@ internal sealed class MeetingFolder(string folder, TimeProvider clock, HospitalP
         using var turn = Turn.TryTake(_turns);
         if (turn is null || _owner != trainer)
             return;
-        await trainer.LeaveFolderAsync();
+        await trainer.Tasks.LeaveFolderAsync();
         _owner = null;
     }
 

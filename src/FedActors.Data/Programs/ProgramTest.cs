@@ -13,7 +13,7 @@ using FedActors.Core.Jobs;
 namespace FedActors.Data.Programs;
 
 /// <summary>Checks a program's test of a model against the job and the held-out rows.</summary>
-internal sealed class ProgramTest(JobPlan job, Records heldOut)
+internal sealed class ProgramTest(ProgramJob job, Records heldOut)
 {
     // A program may compute in 16 bits.
     private const double SumSlack = 0.02;
@@ -34,7 +34,7 @@ internal sealed class ProgramTest(JobPlan job, Records heldOut)
     {
         var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
         var sent = ReadTensors(metrics, 4L * Metric.MostDeclared * (_rows + 1), "values of metrics");
-        var declared = job.Evaluation.Metrics;
+        var declared = job.Metrics;
         return ReadPairs(pairs) with
         {
             Own = [.. declared.Select(metric => Add(metric, sent.GetValueOrDefault(metric.Name)))],

@@ -19,7 +19,7 @@ internal sealed class RunningPrograms(HospitalPrograms settings) : IProgramTurns
 
     public async Task RunAsync(ProgramTrainer trainer, Func<Task> work, CancellationToken stop)
     {
-        var program = new Running(trainer.Folder, trainer.UsesGpus, trainer.EndProgramAsync);
+        var program = new Running(trainer.Folder, trainer.Choice.Program.Gpus > 0, trainer.Tasks.EndProgramAsync);
         try
         {
             await Begin(program);

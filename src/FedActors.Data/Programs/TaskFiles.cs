@@ -97,7 +97,7 @@ internal sealed record TaskFiles(string Root, string Id)
 
     /// <summary>What the program found for the task's model on held-out patients. It may have sent nothing.</summary>
     /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
-    public Predictions ReadPredictions(JobPlan job, PatientFolder patients)
+    public Predictions ReadPredictions(ProgramJob job, PatientFolder patients)
     {
         using var predictions = File.Exists(ResultOf(Tested)) ? Open(Tested) : null;
         using var metrics = File.Exists(ResultOf(Measured)) ? Open(Measured) : null;
@@ -114,6 +114,16 @@ internal sealed record TaskFiles(string Root, string Id)
                 File.Delete(ResultOf(ending));
         }
         await Leftovers.DeleteAsync(Folder);
+    }
+
+    /// <summary>Deletes older tasks. A test keeps the round's training, because the hub may repeat the round.</summary>
+    public async Task DeleteOthersAsync()
+    {
+        var isTest = Id.StartsWith(ProgramTask.TestPrefix, StringComparison.Ordinal);
+        var pattern = isTest ? $"{ProgramTask.TestPrefix}*" : "*";
+        var tasks = Directory.CreateDirectory(Path.Combine(Root, ProgramProcess.Tasks));
+        foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != Id))
+            await new TaskFiles(Root, old.Name).DeleteAsync();
     }
 
     private string PathOf(string name) => Path.Combine(Folder, name);

@@ -12,6 +12,10 @@ internal static class WorkFolder
     /// <summary>Says whose patients the folder holds. It exists while the folder holds patients.</summary>
     public const string PatientsNameFile = "patients-of.txt";
 
+    /// <summary>How long the patients stay after the last task. Until then, a hub that waits for a slow hospital may
+    /// repeat the round.</summary>
+    public static readonly TimeSpan PatientsKeptFor = TimeSpan.FromDays(1);
+
     private const int NameLength = 32;
 
     public static string Name(JobPlan job) => PlanHash.Of(job).ToString()[..NameLength];

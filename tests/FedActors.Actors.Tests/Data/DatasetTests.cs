@@ -80,7 +80,7 @@ public sealed class DatasetTests : IDisposable
         await jobs[1].CloseAsync();
 
         Assert.That(jobs.Select(job => Rows(job).Count), Is.EqualTo((int[])[100, 30]));
-        var trainers = jobs.Select(job => ((ITrainsTables)job.Trainer).Tables);
+        var trainers = jobs.Select(job => job.Trainer);
         Assert.That(trainers, Is.Unique);
     }
 

@@ -266,7 +266,7 @@ public sealed class ProgramTrainerTests
         await using var trainer = await TrainerOf([Python, "trainer.py", "looks around",
             Path.Combine(_disk.Folder, "node", "key.pem"), $"{((IPEndPoint)hub.LocalEndpoint).Port}"]);
         var seen = await TrainAsync(trainer, 1, stop);
-        Assert.That(trainer.WhatIsNotEnforced(), Is.Empty);
+        Assert.That(HospitalTrainers.DescribeMissingIsolation(trainer.Choice.Program), Is.Null);
         Assert.That(seen, Is.EqualTo(new double[] { 0, 0, 0, 0 }), "key, network, changed patients, home folders");
     }
 
@@ -301,7 +301,7 @@ public sealed class ProgramTrainerTests
         File.Copy(Path.Combine(shared, task, "weights.safetensors"), Path.Combine(shared, $"{result}.safetensors"));
         _disk.Write(Path.Combine("shared", $"{result}.json"), """{"patients":3,"loss":null}""");
         Assert.That(await trained, Is.EqualTo(new double[] { 0, 0, 0, 0 }));
-        Assert.That(trainer.WhatIsNotEnforced(), Is.Not.Empty);
+        Assert.That(HospitalTrainers.DescribeMissingIsolation(trainer.Choice.Program), Is.Not.Null);
     }
 
     [Test]
@@ -419,15 +419,14 @@ public sealed class ProgramTrainerTests
     private ProgramTrainer Trainer(ImmutableArray<string> command, Func<TrainerProgram, TrainerProgram>? change = null)
     {
         var program = ProgramOf(command);
-        return new ProgramTrainer(change is null ? program : change(program), Patients(),
-            Path.Combine(_disk.Folder, "trainer"), line =>
-            {
-                lock (_log)
-                    _log.Add(line);
-            })
+        var site = new ProgramSite(Path.Combine(_disk.Folder, "trainer"), Log) { Gpus = new GpuPool(1, _disk.Folder) };
+        return new ProgramTrainer(change is null ? program : change(program), Patients(), site);
+
+        void Log(string line)
         {
-            Gpus = (1, _disk.Folder),
-        };
+            lock (_log)
+                _log.Add(line);
+        }
     }
 
     private static TrainerProgram ProgramOf(ImmutableArray<string> command) => new("chest", command, "node.conf")

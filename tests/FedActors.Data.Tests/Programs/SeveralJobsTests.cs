@@ -210,7 +210,7 @@ public sealed class SeveralJobsTests
             ProgramsAtOnce = atOnce,
             ConfirmTime = now => confirmed ?? now,
         };
-        var trainers = new HospitalTrainers(programs, _clock) { Gpus = (1, _disk.Folder) };
+        var trainers = new HospitalTrainers(programs, _clock) { Gpus = new GpuPool(1, _disk.Folder) };
         return new HospitalDatasets(trainers, Snapshots, _ => { });
     }
 

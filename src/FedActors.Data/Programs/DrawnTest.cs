@@ -1,0 +1,4 @@
+namespace FedActors.Data.Programs;
+
+/// <summary>A program's test of a model, with the pictures that the program has drawn.</summary>
+public sealed record DrawnTest(Predictions Predictions, IReadOnlyList<ProgramPicture> Pictures);

@@ -1,0 +1,45 @@
+namespace FedActors.Data.Programs;
+
+/// <summary>The copies of a job's patients in the program's folder: one to train on, and one to test with.</summary>
+/// <param name="folder">The trainer's folder.</param>
+internal sealed class PatientTables(string folder)
+{
+    private readonly Dictionary<string, WrittenTable> _written = [];            // by the name of their folder
+
+    private string OwnerFile => Path.Combine(folder, WorkFolder.PatientsNameFile);
+
+    /// <summary>Whether the patients in the folder are those of this plan.</summary>
+    public bool BelongTo(Digest plan) =>
+        File.Exists(OwnerFile) && File.ReadAllText(OwnerFile).StartsWith($"{plan}", StringComparison.Ordinal);
+
+    /// <summary>Gives the folder to a plan, under a new name. An attached program may still work on a task of another
+    /// job, and then read this job's patients. With the new name, its result never counts, even if that job returns.
+    /// </summary>
+    public void AssignTo(Digest plan) => File.WriteAllText(OwnerFile, $"{plan} {Guid.NewGuid()}");
+
+    /// <summary>The table for a kind of task; null if it must be written.</summary>
+    public WrittenTable? Find(TaskKind kind) =>
+        _written.Values.FirstOrDefault(table => table.Kind == kind);
+
+    /// <summary>Writes the patients that a kind of task gets.</summary>
+    public WrittenTable Write(TaskKind kind, PatientFolder patients, ModelPlan model)
+    {
+        var name = kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
+        var chosen = kind switch
+        {
+            TaskKind.Training => patients.ForTraining(),
+            TaskKind.Control => patients.Shuffle([.. Preparation.Of(model).Target.Columns]),
+            _ => patients,
+        };
+        var content = chosen.WriteTo(Path.Combine(folder, name));
+        var owner = File.ReadAllText(OwnerFile);
+        var hash = new CanonicalWriter("FA/trainer-patients/v1").Text(owner).Digest(content).Seal();
+        return _written[name] = new WrittenTable(kind, name, hash);
+    }
+
+    /// <summary>The next task writes its table again.</summary>
+    public void Forget() => _written.Clear();
+
+    /// <param name="Folder">Relative to the trainer's folder.</param>
+    internal sealed record WrittenTable(TaskKind Kind, string Folder, Digest Hash);
+}

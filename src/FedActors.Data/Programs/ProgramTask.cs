@@ -1,0 +1,52 @@
+namespace FedActors.Data.Programs;
+
+/// <summary>One round of training, or one test of a model.</summary>
+/// <param name="Round">0 for a test.</param>
+/// <param name="Model">The parameters, in numbers of the layout's type.</param>
+internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulong Seed, ReadOnlyMemory<byte> Model)
+{
+    /// <summary>The id of a task that tests begins with this.</summary>
+    public const string TestPrefix = "test-";
+
+    private const int IdLength = 32;
+
+    /// <inheritdoc cref="TrainingTask.ModelHash"/>
+    public Digest? ModelHash { get; init; }
+
+    /// <inheritdoc cref="TrainingTask.Progress"/>
+    public IProgress<TrainingProgress>? Progress { get; init; }
+
+    /// <summary>Whether the program should draw pictures of held-out patients.</summary>
+    public bool WantsPictures { get; init; }
+
+    /// <summary>A finished task is not done again. So its id covers everything that the result depends on.</summary>
+    /// <param name="version">Identifies the program's files.</param>
+    /// <param name="patients">Identifies the table of patients.</param>
+    public string ComputeId(Digest version, Digest patients)
+    {
+        var hash = new CanonicalWriter("FA/trainer-task/v2")
+            .Digest(Job.Hash).Int32(Round).Int64(unchecked((long)Seed))
+            .Digest(ModelHash ?? Digest.Of(Model.Span)).Digest(version).Digest(patients)
+            .Text($"{Kind} {WantsPictures}").Seal();
+        var id = hash.ToString()[..IdLength];
+        return Kind == TaskKind.Training ? id : TestPrefix + id;
+    }
+
+    /// <summary>The message that gives the task to a program. See docs/trainers.md.</summary>
+    /// <param name="data">The folder with the patients.</param>
+    public object CreateMessage(string id, string data) => new
+    {
+        type = "task",
+        task = id,
+        job = Job.Name,
+        round = Round,
+        seed = (uint)Seed,
+        folder = $"{ProgramProcess.Tasks}/{id}",
+        result = $"{ProgramProcess.Results}/{id}",
+        classes = Job.Model.Classes,
+        data,
+        jobFolder = Job.Folder,
+        settings = ProgramSetting.ToJson(Job.Model.Settings),
+        show = WantsPictures,
+    };
+}
