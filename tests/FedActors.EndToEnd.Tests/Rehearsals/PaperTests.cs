@@ -46,6 +46,8 @@ public sealed class PaperTests
             readme, Does.Contain(FormattableString.Invariant($"aspirin | {Math.Exp(aspirin.Estimate!.Value):F7} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"chi-square | {logRank.Statistic:F6} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"prediction | {score.Auroc:F5} ")));
+        foreach (var name in (string[])["adjusted", "score", "survival"])
+            RecordedResult.Compare($"stroke-trial-{name}", job.PathOf("out", "results", name));
         Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(7));
         var warnings = Directory.GetDirectories(job.PathOf("out", "results")).SelectMany(one => Read(one).Warnings);
         Assert.That(warnings.Where(warning => warning.Code is "FA-4086" or "FA-4108" or "FA-4112"), Is.Empty);

@@ -1,6 +1,7 @@
 namespace FedActors.EndToEnd.Tests.Samples;
 
-/// <summary>The first command in a sample's README prints the output shown there. Only timings may differ.</summary>
+/// <summary>The first command in a sample's README prints the output shown there, and gives the recorded weights and
+/// metrics. Only timings may differ.</summary>
 public sealed class ReadmeTests
 {
     [TestCase("breast-tumour", "")]
@@ -22,6 +23,7 @@ public sealed class ReadmeTests
 
             Assert.That(exit, Is.Zero, error);
             Assert.That(WithoutTime(output), Does.StartWith(WithoutTime(shown)));
+            RecordedResult.Compare(sample, results);
         }
         finally
         {
