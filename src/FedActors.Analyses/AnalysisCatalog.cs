@@ -69,14 +69,14 @@ public static class AnalysisCatalog
         // With its inputs and its target, the model of the result can be applied.
         yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.PlanIn(state)));
         if (job.IsExactFit)
-            yield return new Sequence(new CoefficientRule(job, inputs.PlanIn), new ExactFit(job, inputs.PlanIn));
+            yield return new CountCoefficients(job.PatientsPerCoefficient, state => inputs.PlanIn(state).Model);
         else
             yield return new TrainingRounds(job, inputs.PlanIn) { Weights = DescribeWeights(job.Model) };
         if (job.TrainsWithoutNoise)
             yield return new Publication(new Disclosure(0), (_, result) => WarnOfRows(result));
         // With local layers, each hospital has other coefficients.
         if (ModelTraits.Of(job.Model.Kind).HasHessian && job.Training.LocalLayers.IsEmpty)
-            yield return new EstimateTerms(job, inputs.PlanIn);
+            yield return new TrainedRegression(job, inputs.PlanIn);
         // Exact sums would reveal more than the epsilon of a job with noise says.
         if (job is { Model.Kind: ModelKind.Cox, Privacy.Mode: PrivacyMode.Off })
             yield return new CoxBaseline(inputs.PlanIn);

@@ -1,3 +1,5 @@
+using FedActors.Core.Numerics;
+
 namespace FedActors.Analyses.Checks;
 
 /// <summary>So many patients of a total have something.</summary>
@@ -19,7 +21,7 @@ internal readonly record struct Share(double Count, double Total)
     {
         ( > 0 and < Few, _) => "a few",
         (_, > 0 and < Few) => "nearly all",
-        _ => $"{Finding.Round(100 * Value)} %",
+        _ => $"{NumberText.Of(NumberText.Round(100 * Value, Finding.Digits))} %",
     };
 }
 

@@ -1,7 +1,5 @@
-using System.Globalization;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Checks;
 
@@ -70,9 +68,8 @@ internal sealed record Difference(string Says, string Cause)
 /// <param name="Figures">The hospital's own figures beside those of the others, as sentences.</param>
 internal sealed record Finding(Difference Kind, string Figures)
 {
-    /// <summary>A figure with two significant digits.</summary>
-    public static string Round(double value) =>
-        NumberText.Of(double.Parse(NumberText.Of(value, 2), CultureInfo.InvariantCulture));
+    /// <summary>The significant digits of a figure.</summary>
+    public const int Digits = 2;
 
     public OwnFinding Describe(string subject)
     {

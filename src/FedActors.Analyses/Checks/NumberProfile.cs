@@ -72,8 +72,8 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
             return new Finding(Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
         if (LiesFar(others, chance))
             return new Finding(Difference.Far,
-                $"The mean is {Finding.Round(Values.Mean)} here, and {Finding.Round(others.Values.Mean)} at the other "
-                + "hospitals.");
+                $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, Finding.Digits))} here, and "
+                + $"{NumberText.Of(NumberText.Round(others.Values.Mean, Finding.Digits))} at the other hospitals.");
         // If most hospitals have the heap, only those without it notice.
         if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
             return new Finding(Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");

@@ -13,7 +13,7 @@ public abstract class CheckedModel(int features, ModelLayout layout) : IModel
     /// <inheritdoc />
     public abstract string Formula { get; }
 
-    private protected int Features { get; } = features >= 1 ? features
+    internal int Features { get; } = features >= 1 ? features
         : throw new ArgumentOutOfRangeException(nameof(features), features, "A model needs at least 1 feature.");
 
     /// <inheritdoc />

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
@@ -69,7 +68,8 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
                 return WarnOfWithholding(result);
             var meta = new RandomEffects(studies);
             foreach (var study in studies)
-                single.Add(new ResultRow([column.Name, study.Hospital], Array.ConvertAll(meta.Describe(study), Round)));
+                single.Add(new ResultRow([column.Name, study.Hospital],
+                    Array.ConvertAll(meta.Describe(study), value => NumberText.Round(value, Digits))));
             pooled.Add(new ResultRow([column.Name], meta.Summarise()));
         }
         return result
@@ -84,9 +84,6 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         + $"hospital has fewer than {result.MinimumCount} patients in a group or in a cell of outcome by term, too few "
         + "patients, or no finite estimate of a term. The main model includes all hospitals. Use fewer terms, or join "
         + "rare values.");
-
-    private static double Round(double value) =>
-        double.Parse(NumberText.Of(value, Digits), CultureInfo.InvariantCulture);
 
     private TableQuestion AskWhoWithholds(FitInput input) => new(Length: 1, async (patients, stop) =>
         [await FitAsync(input, patients, stop) is null ? 1 : 0]);

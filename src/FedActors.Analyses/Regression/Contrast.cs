@@ -14,6 +14,9 @@ public sealed record Contrast(string Name, Contrast.Part[] Parts, double Constan
     /// <summary>The term's own parameter.</summary>
     public int Parameter => Parts[0].Parameter;
 
+    /// <summary>Whether the term adds the shifts of centred inputs to its own parameter.</summary>
+    public bool IsIntercept { get; init; }
+
     /// <summary>The terms of a regression, in R's order. Each class is compared with the first.</summary>
     public static Contrast[] List(ModelPlan model)
     {
@@ -29,7 +32,11 @@ public sealed record Contrast(string Name, Contrast.Part[] Parts, double Constan
             .. from output in Enumerable.Range(1, model.Classes.Length - 1)
                from pair in ListForOutput(model, preparation.Target, inputs, output).Zip(first)
                let reference = pair.Second.Parts.Select(part => part with { Factor = -part.Factor })
-               select new Contrast($"{model.Classes[output]}:{pair.First.Name}", [.. pair.First.Parts, .. reference]),
+               select pair.First with
+               {
+                   Name = $"{model.Classes[output]}:{pair.First.Name}",
+                   Parts = [.. pair.First.Parts, .. reference],
+               },
         ];
     }
 
@@ -58,7 +65,7 @@ public sealed record Contrast(string Name, Contrast.Part[] Parts, double Constan
             new Part(slope.Parameter, -slope.Parts[0].Factor * input.Centre));
         Part[] parts = [new Part(biases.Offset + output, model.Unit), .. shifts.Where(part => part.Factor != 0)];
         var centre = model.Outcome == OutcomeKind.Real ? target.Centre : null;
-        return [new Contrast(Intercept, parts, centre ?? 0), .. slopes];
+        return [new Contrast(Intercept, parts, centre ?? 0) { IsIntercept = true }, .. slopes];
     }
 
     private static IEnumerable<Input> ListInputs(InputPlan plan)

@@ -7,7 +7,20 @@ namespace FedActors.Analyses.Regression;
 
 /// <summary>The sums at the estimates.</summary>
 /// <param name="Sums">They have products of scores if the errors are robust.</param>
-internal sealed record FinalSums(FitSums Sums, GlmTotals? Glm, TimeTrend? Trend);
+internal sealed record FinalSums(FitSums Sums)
+{
+    public GlmTotals? Glm { get; init; }
+
+    public TimeTrend? Trend { get; init; }
+
+    /// <summary>For each input of a training with robust errors: the patients who have the indicator or those who
+    /// lack it, whichever are fewer.</summary>
+    public double[] SmallerSides { get; init; } = [];
+}
+
+/// <param name="ScoreProducts">See <see cref="SecondOrderModel.SumScoreProducts"/>. Empty unless the errors are robust.
+/// </param>
+internal sealed record FitSums(Derivatives Derivatives, double[] ScoreProducts);
 
 /// <summary>What a generalised linear model needs for its deviances and its checks. Each sum has the rows' weights.
 /// </summary>
@@ -30,7 +43,7 @@ internal sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[
 /// <summary>The last sum of a fit.</summary>
 internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => ExtrasAt + (method.IsCox ? 1 + method.Columns + 2 * Triangle : GlmTotals.Length);
+    public int Length => ExtrasAt + Extras;
 
     private int Triangle => PackedUpper.Length(method.Columns);
 
@@ -38,9 +51,18 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
 
     private int ExtrasAt => ProductsAt + (Errors == StandardErrors.Model ? 0 : Triangle);
 
-    private StandardErrors Errors => method.Errors;
+    private int Extras => method switch
+    {
+        { Model: { } model } => Errors == StandardErrors.Model ? 0 : 2 * model.Features,
+        { IsCox: true } => 1 + method.Columns + 2 * Triangle,
+        _ => GlmTotals.Length,
+    };
+
+    private StandardErrors Errors { get; } = method.ChooseErrors(fit);
 
     private double[] Point => fit.Search!.Point;
+
+    private bool IsGiven => fit.Search!.Status == FitStatus.Given;
 
     public double[] Sum(PatientTable rows)
     {
@@ -52,28 +74,61 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
             .. RowCounts.Count(rows).ToNumbers(),
             .. method.Differentiate(prepared, fit, Point).ToNumbers(),
             .. SumScoreProducts(prepared),
-            .. method.IsCox ? SumTimeTrend(prepared) : SumGlmTotals(rows, prepared),
+            .. SumExtras(rows, prepared),
         ];
     }
 
     public Fit Fold(double[]? totals)
     {
+        var next = fit with { Stage = FitStage.Finished };
+        // A training keeps its model, even if nothing can be said about it.
         if (totals is null)
-            throw Minimiser.RefuseScale("large");
+            return IsGiven ? next : throw Minimiser.RefuseScale("large");
+        next = next with { Counts = RowCounts.Read(totals) };
+        if (method.ChooseErrors(next) != Errors)
+            return next with { Stage = FitStage.Errors };
         var derivatives = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Columns);
-        var sums = new FitSums(RowCounts.Read(totals), derivatives) { ScoreProducts = totals[ProductsAt..ExtrasAt] };
-        var extras = totals[ExtrasAt..];
-        var finished = fit with { Stage = FitStage.Finished };
-        if (method.IsCox)
+        var sums = new FitSums(derivatives, totals[ProductsAt..ExtrasAt]);
+        next = next with { Final = ReadExtras(new FinalSums(sums), totals[ExtrasAt..]) };
+        if (IsGiven)
+            return next with { Search = fit.Search! with { Aliased = method.Objective.FindAliased(derivatives) } };
+        return method.IsNegativeBinomial && fit.FirstTheta == 0 ? ThetaStep.Begin(method, next) : next;
+    }
+
+    private double[] SumExtras(PatientTable rows, PatientTable prepared)
+    {
+        if (method.Model is not null)
+            return Errors == StandardErrors.Model ? [] : CountSides(rows);
+        return method.IsCox ? SumTimeTrend(prepared) : SumGlmTotals(rows, prepared);
+    }
+
+    private FinalSums ReadExtras(FinalSums final, double[] extras)
+    {
+        if (method.Model is not null)
+            return final with { SmallerSides = [.. extras.Chunk(2).Select(sides => sides.Min())] };
+        if (!method.IsCox)
+            return final with { Glm = new GlmTotals(extras[0], extras[1], extras[2], extras[3], extras[4], extras[5]) };
+        var gradient = extras[1..(1 + method.Columns)];
+        var hessians = extras[(1 + method.Columns)..];
+        return final with { Trend = new TimeTrend(extras[0], gradient, hessians[..Triangle], hessians[Triangle..]) };
+    }
+
+    // For each input: the patients with another value than 0, then those with another value than 1.
+    private static double[] CountSides(PatientTable table)
+    {
+        var counts = new double[2 * table.Features];
+        var lastCounted = Enumerable.Repeat(-1, counts.Length).ToArray();
+        for (var row = 0; row < table.Rows; row++)
         {
-            var hessians = extras[(1 + method.Columns)..];
-            var trend = new TimeTrend(
-                extras[0], extras[1..^(2 * Triangle)], hessians[..Triangle], hessians[Triangle..]);
-            return finished with { Final = new FinalSums(sums, null, trend) };
+            for (var k = 0; k < counts.Length; k++)
+            {
+                if (table.Row(row)[k / 2] == k % 2 || lastCounted[k] == table.UnitOf(row))
+                    continue;
+                lastCounted[k] = table.UnitOf(row);
+                counts[k]++;
+            }
         }
-        var glm = new GlmTotals(extras[0], extras[1], extras[2], extras[3], extras[4], extras[5]);
-        finished = finished with { Final = new FinalSums(sums, glm, null) };
-        return method.IsNegativeBinomial && fit.FirstTheta == 0 ? ThetaStep.Begin(method, finished) : finished;
+        return counts;
     }
 
     private double[] SumScoreProducts(PatientTable prepared)
@@ -81,6 +136,8 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
         if (Errors == StandardErrors.Model)
             return [];
         var units = Errors == StandardErrors.Cluster ? prepared : prepared.SeparateRows();
+        if (method.Model is { } model)
+            return model.SumScoreProducts(Point, units);
         if (method.IsCox)
             return method.CoxModel.SumScoreProducts(Point, units);
         var scores = Glm.ListScores(method.FindFamily(fit, Point), Point[..method.Columns], units);

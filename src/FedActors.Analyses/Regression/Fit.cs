@@ -9,7 +9,11 @@ internal enum FitStage { Moments, Newton, FirthInformation, FirthScore, Theta, E
 /// <summary>The state of a fit between two sums. Nobody changes its arrays.</summary>
 internal sealed record Fit(FitStage Stage)
 {
+    /// <summary>Null for the model of a training, whose table is scaled already.</summary>
     public ColumnMoments? Moments { get; init; }
+
+    /// <summary>Null until a sum has counted the patients with several rows.</summary>
+    public RowCounts? Counts { get; init; }
 
     /// <summary>Its parameters belong to the scaled columns.</summary>
     public Search? Search { get; init; }

@@ -15,6 +15,9 @@ internal enum StandardErrors
 
     /// <summary>Robust, with each patient as an independent unit.</summary>
     Cluster,
+
+    /// <summary><see cref="Cluster"/> if patients have several rows, else <see cref="Model"/>.</summary>
+    Automatic,
 }
 
 /// <summary>What the weights of a job mean. The estimates are the same, but their errors are not.</summary>
@@ -33,12 +36,19 @@ internal enum WeightKind
 }
 
 /// <summary>What is fitted, and how. A fit is a short series of <see cref="IFitStep"/>s. See Regression.md.</summary>
-/// <param name="Family">Null for a Cox model. A negative binomial fit begins as Poisson.</param>
+/// <param name="Family">Null for a Cox model and for softmax. A negative binomial fit begins as Poisson.</param>
 /// <param name="Columns">The number of coefficients, with the intercept.</param>
 internal sealed record FitMethod(Family? Family, int Columns)
 {
     /// <summary>The most sums of one search for a minimum.</summary>
-    public const int MostInSearch = 60;
+    public int MostInSearch { get; init; } = 60;
+
+    /// <summary>The model of a training; null for a formula. Its table is scaled already, and the parameters of the
+    /// fit are its weights.</summary>
+    public SecondOrderModel? Model { get; init; }
+
+    /// <summary>The ridge penalty of the weights of <see cref="Model"/>.</summary>
+    public double L2 { get; init; }
 
     /// <summary>Whether the first column is the intercept.</summary>
     public bool HasIntercept { get; init; }
@@ -56,7 +66,7 @@ internal sealed record FitMethod(Family? Family, int Columns)
 
     public WeightKind Weights { get; init; }
 
-    public bool IsCox => Family is null;
+    public bool IsCox => Family is null && Model is not SoftmaxRegression;
 
     public bool IsGaussian => Family is Family.Gaussian;
 
@@ -69,11 +79,22 @@ internal sealed record FitMethod(Family? Family, int Columns)
 
     public CoxRegression CoxModel => new(Columns) { IsBreslow = IsBreslow };
 
-    /// <summary>The objective for this many parameters. None of them is special, and none has a penalty.</summary>
+    /// <summary>The objective for this many parameters. Those of a formula are all alike, and have no penalty.
+    /// </summary>
     public Objective Minimise(int parameters)
     {
+        if (Model is not null)
+            return new Objective(Model.Layout, L2);
         var outcome = IsGaussian ? OutcomeKind.Real : OutcomeKind.Binary;
         return new Objective(ModelLayout.Linear([parameters], "bias", 0, outcome), L2: 0) { IsFirth = IsFirth };
+    }
+
+    /// <summary>The kind of errors for the rows that the fit has counted. Never automatic.</summary>
+    public StandardErrors ChooseErrors(Fit fit)
+    {
+        if (Errors != StandardErrors.Automatic)
+            return Errors;
+        return fit.Counts is { IsClustered: true } && !Objective.IsWide ? StandardErrors.Cluster : StandardErrors.Model;
     }
 
     /// <summary>The next sum of a fit; null if it is finished.</summary>
@@ -110,14 +131,21 @@ internal sealed record FitMethod(Family? Family, int Columns)
     /// </summary>
     public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
     {
+        if (Model is not null)
+            return rows;
         var scaled = rows.Rescale(fit.Moments!.Centres, fit.Moments.Scales, rows.Weights, rows.Offsets);
         return HasOwnIntercepts ? OwnIntercept.Absorb(FindFamily(fit, point), scaled, point[..Columns]) : scaled;
     }
 
     /// <param name="prepared">From <see cref="Prepare"/>.</param>
-    public Derivatives Differentiate(PatientTable prepared, Fit fit, double[] point) => IsCox
-        ? Derivatives.Compute(CoxModel, point, prepared)
-        : Derivatives.Compute(FindFamily(fit, point), point[..Columns], prepared);
+    public Derivatives Differentiate(PatientTable prepared, Fit fit, double[] point)
+    {
+        if (Model is not null)
+            return Derivatives.Compute(Model, point, prepared);
+        if (IsCox)
+            return Derivatives.Compute(CoxModel, point, prepared);
+        return Derivatives.Compute(FindFamily(fit, point), point[..Columns], prepared);
+    }
 
     /// <summary>The fit after one more sum of its search.</summary>
     /// <param name="sums">Null if a number was too large.</param>
@@ -126,7 +154,8 @@ internal sealed record FitMethod(Family? Family, int Columns)
     {
         // The search measures its steps in standard errors. Those must not depend on the unit of the weights.
         var minimiser = new Minimiser(Minimise(fit.Search!.Point.Length), MostInSearch);
-        var search = minimiser.Advance(fit.Search, sums?.Multiply(1 / fit.Moments!.MeanWeight));
+        var meanWeight = fit.Moments?.MeanWeight ?? 1;
+        var search = minimiser.Advance(fit.Search, sums?.Multiply(1 / meanWeight));
         var stage = search.Status switch
         {
             FitStatus.Running => again,

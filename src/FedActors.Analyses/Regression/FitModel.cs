@@ -2,13 +2,18 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Regression;
 
 /// <summary>A fit and its rows.</summary>
 /// <param name="Read">Runs at a hospital. The table's features are the columns of the fit.</param>
-internal sealed record FitInput(FitMethod Method, Func<JobPatients, CancellationToken, ValueTask<PatientTable>> Read);
+internal sealed record FitInput(FitMethod Method, Func<JobPatients, CancellationToken, ValueTask<PatientTable>> Read)
+{
+    /// <summary>Runs at a hospital before each sum, and says whether its table suits the fit.</summary>
+    public Func<JobPatients, Readiness> Check { get; init; } = _ => new Readiness(null, 1);
+}
 
 /// <summary>Fits one model as if all rows were in one place. Another part publishes it.</summary>
 /// <param name="name">Names the steps, and tells the fits of one job apart.</param>
@@ -19,21 +24,26 @@ internal sealed class FitModel(JobPlan job, string name, int mostSums, Func<Stat
 
     public Fit Read(State state) => state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);
 
-    public Step? NextStep(State state)
+    /// <summary>The state in which <see cref="Read"/> finds this fit.</summary>
+    public State Keep(State state, Fit fit)
     {
-        if (inputIn(state) is not { } input || input.Method.PlanStep(Read(state)) is not { } step)
-            return null;
-        var question = TableQuestion.AskForReals(
-            step.Length, async (patients, stop) => step.Sum(await input.Read(patients, stop)));
-        return new SumStep(name.Split(' ')[0], job, question);
-    }
-
-    public State Fold(State state, OpenSum sum)
-    {
-        var fit = inputIn(state)!.Method.PlanStep(Read(state))!.Fold(WideNumbers.Read(sum.Totals.AsSpan()));
         var others = state.Find<Fits>()?.ByName ?? ImmutableSortedDictionary<string, Fit>.Empty;
         return state.With(new Fits(others.WithComparers(StringComparer.Ordinal).SetItem(name, fit)));
     }
+
+    /// <summary>The question of the next sum; null if the fit needs none.</summary>
+    public FitQuestion? Ask(State state)
+    {
+        if (inputIn(state) is not { } input || input.Method.PlanStep(Read(state)) is not { } step)
+            return null;
+        return new FitQuestion(input, step);
+    }
+
+    public Step? NextStep(State state) =>
+        Ask(state) is { } question ? new SumStep(name.Split(' ')[0], job, question) : null;
+
+    public State Fold(State state, OpenSum sum) =>
+        Keep(state, Ask(state)!.Step.Fold(WideNumbers.Read(sum.Totals.AsSpan())));
 
     public JobResult Finish(State state, JobResult result) => result;
 

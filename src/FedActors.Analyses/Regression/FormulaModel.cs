@@ -34,6 +34,8 @@ internal sealed class FormulaModel
     /// <summary>Null unless this is a Cox model.</summary>
     public SurvivalOutcome? Survival { get; }
 
+    public WeightKind Weights => _method.Weights;
+
     /// <summary>The most columns, whatever levels the patients have.</summary>
     public Design WidestDesign => CreateDesign(variable => [.. variable.Value.Levels.Select((_, level) => level)]);
 

@@ -5,18 +5,26 @@ namespace FedActors.Analyses.Regression;
 /// <summary>One step of Newton's method: the loss, the gradient and the Hessian at the proposed point.</summary>
 internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => Derivatives.Measure(method.Columns);
+    public int Length => RowCounts.Length + Derivatives.Measure(method.Columns);
+
+    private bool IsFirst => fit.Search!.Sums == 0;
 
     public double[] Sum(PatientTable rows)
     {
         var point = fit.Search!.Propose();
-        return method.Differentiate(method.Prepare(rows, fit, point), fit, point).ToNumbers();
+        var derivatives = method.Differentiate(method.Prepare(rows, fit, point), fit, point);
+        var counts = IsFirst ? RowCounts.Count(rows).ToNumbers() : new double[RowCounts.Length];
+        return [.. counts, .. derivatives.ToNumbers()];
     }
 
     public Fit Fold(double[]? totals)
     {
-        var sums = totals is null ? null : Derivatives.Read(totals, method.Columns);
+        if (totals is null)
+            return method.Advance(fit, sums: null, FitStage.Newton);
+        var sums = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Columns);
         var next = method.Advance(fit, sums, FitStage.Newton);
-        return method.IsCox && fit.Search!.Sums == 0 ? next with { AtZero = sums } : next;
+        if (!IsFirst)
+            return next;
+        return next with { Counts = RowCounts.Read(totals), AtZero = method.IsCox ? sums : null };
     }
 }

@@ -91,7 +91,7 @@ internal sealed class RegressionJob
         Selection.Keep($"the weight '{weights.Name}' is 0", weights.Test(weight => weight != 0));
         Selection.Refuse(weights.Test(weight => weight < 0), "weights", $"The weight '{weights.Name}' is below 0 for "
             + "some patients.", "Correct the weights, or leave these patients out with job.where.");
-        if (Settings.WeightsAre == "frequency")
+        if (Settings.Model.Weights == WeightKind.Frequency)
             Selection.Refuse(weights.Test(weight => !double.IsInteger(weight)), "weights-are",
                 $"The weight '{weights.Name}' is not a whole number for some patients, so it is no frequency.",
                 "Write weights-are = sampling or precision.");
@@ -105,7 +105,8 @@ internal sealed class RegressionJob
             if (coefficients == 0)
                 throw model.Formula.Refuse(
                     "The formula has no coefficient for these patients.", "Add a term that varies.");
-            CoefficientRule.Check(Job, coefficients, counts.Used, $"job.{model.Formula.Binder.Source.Key}");
+            var key = $"job.{model.Formula.Binder.Source.Key}";
+            CoefficientRule.Check(coefficients, counts.Used, Job.PatientsPerCoefficient, key);
         }
     }
 
@@ -114,7 +115,7 @@ internal sealed class RegressionJob
         ImmutableArray<string> work = [$"fits a regression ({Settings.FamilyName})",
             $"Formula: {Settings.Model.Formula.Text}"];
         if (Settings.Weights is { } weights)
-            work = work.Add($"Weights ({Settings.WeightsAre}): {weights.Name}");
+            work = work.Add($"Weights ({EnumText.Of(Settings.Model.Weights)}): {weights.Name}");
         if (Settings.Propensity is { } treatment)
             work = work.Add($"Propensity weights ({Settings.Estimand}): {treatment.Formula.Text}");
         return new Disclosure(MostRounds: 0)

@@ -42,14 +42,14 @@ internal sealed class RegressionReport
         result = result with
         {
             Formula = Model.Formula.Text,
-            Converged = _estimates.IsConverged,
-            Terms = [.. Columns.Select(column => _estimates.Publish(column, _design.Columns[column].Name))],
             Ratio = NameRatio(),
-            Methods = [.. result.Methods, .. DescribeModel(), .. DescribeErrors()],
+            Methods = [.. result.Methods, .. DescribeModel()],
         };
+        string[] names = [.. _design.Columns.Select(column => column.Name)];
+        result = new FitReport(_method, _fit, _estimates, names, ListRemedies()).AddTo(result);
         if (_fit.Final is not { } final)
-            return result.Warn(FaultNumber.NotConverged, $"The fit has not converged in {_estimates.Search.Sums} "
-                + "steps, so it has no estimates. Look for separation, and for extreme values of the terms.");
+            return result;
+        result = result with { Methods = [.. result.Methods, .. DescribeTests()] };
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
         var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
         if (_job.Settings.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
@@ -135,59 +135,43 @@ internal sealed class RegressionReport
         if (Model.Formula.Variables.Any(variable => variable.Spline is not null))
             yield return "ns() is a natural cubic spline with the given knots.";
         if (_job.Settings.Weights is { } weights)
-            yield return $"Rows had the {_job.Settings.WeightsAre} weights '{weights.Name}'.";
+            yield return $"Rows had the {EnumText.Of(_method.Weights)} weights '{weights.Name}'.";
     }
 
-    private IEnumerable<string> DescribeErrors()
+    private IEnumerable<string> DescribeTests()
     {
-        yield return Errors switch
-        {
-            StandardErrors.Hc0 => "Standard errors are robust (sandwich, HC0), without a small-sample factor.",
-            StandardErrors.Cluster =>
-                "Standard errors are robust and clustered by patient, without a small-sample factor.",
-            _ when _method.IsFirth => "Standard errors come from the ordinary information at Firth's estimate.",
-            _ => "Standard errors are model-based.",
-        };
-        if (_fit.FirstTheta > 0)
-            yield return "They treat the estimated theta as known.";
-        yield return _method.IsGaussian
-            ? "The 95 % intervals and two-sided p-values use Student's t. "
-                + "Each term has a joint F test of its coefficients."
-            : "The 95 % intervals and two-sided p-values are Wald's. "
-                + "Each term has a joint Wald test of its coefficients.";
+        yield return $"Each term has a joint {(_method.IsGaussian ? "F" : "Wald")} test of its coefficients.";
         if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
             yield return "A term that is part of an interaction describes patients whose other variables are at their "
                 + "reference, or 0.";
     }
 
+    private FitRemedies ListRemedies()
+    {
+        var firth = _method.Family is Family.Binomial ? " Or set firth = on." : "";
+        return new FitRemedies(
+            Separation: $"Join rare values, or leave the term out.{firth}",
+            Unfinished: "Look for separation, and for extreme values of the terms.");
+    }
+
     private IEnumerable<(FaultNumber Number, string Text)> ListWarnings(FinalSums final)
     {
-        if (!_estimates.IsConverged)
-            yield return (FaultNumber.Separation, $"Separation: no finite estimate exists for "
-                + $"{Name(_estimates.IsInfinite)}. The outcome of some patients is predicted perfectly. "
-                + "Join rare values, or leave the term out."
-                + (_method.Family is Family.Binomial ? " Or set firth = on." : ""));
-        if (_estimates.Search.Aliased.Length > 0)
-            yield return (FaultNumber.Aliased, $"These terms are aliased: {Name(_estimates.Search.Aliased.Contains)}. "
-                + $"Each follows from earlier ones, or "
-                + $"{(_method.HasIntercept ? "never varies" : "varies within no stratum")}. "
-                + "The fit leaves such a term out.");
         foreach (var term in Model.Formula.Terms.Where(term => !_design.Columns.Any(column => column.Term == term)))
             yield return (FaultNumber.Aliased,
                 $"'{term.Name}' has no coefficient, because all patients have one value.");
-        if (final.Sums.Counts.IsClustered && Errors != StandardErrors.Cluster)
+        if (_fit.Counts!.IsClustered && Errors != StandardErrors.Cluster)
             yield return (FaultNumber.AssumptionDoubtful, "Some patients have several rows, but the standard errors "
                 + "treat all rows as independent. They are probably too small. Set errors = cluster.");
         if (_method is { Weights: WeightKind.Precision, IsGaussian: false, Errors: StandardErrors.Model })
             yield return (FaultNumber.AssumptionDoubtful, "The standard errors take each weight for a number of "
                 + "patients, so they depend on the unit of the weights. Set errors = hc0.");
-        if (final.Sums.Counts.Overlapping > 0 && Model.Survival is { Start: null })
+        if (_fit.Counts!.Overlapping > 0 && Model.Survival is { Start: null })
             yield return (FaultNumber.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
-        var rareGroups = _job.Cohort.Read(_state).ListSmallGroups(Precision.EnoughPatients);
+        var rareGroups = _job.Cohort.Read(_state).ListSmallGroups(FitReport.EnoughPatients);
         if (Errors != StandardErrors.Model && rareGroups.FirstOrDefault().Grouping is { } rare)
             yield return (FaultNumber.FewClusters, $"A group of '{rare.Name}' has fewer than "
-                + $"{Precision.EnoughPatients} patients. Robust errors can then be far too small.");
+                + $"{FitReport.EnoughPatients} patients. Robust errors can then be far too small.");
         if (_method.IsNegativeBinomial && _fit.FirstTheta == 0)
             yield return (FaultNumber.AssumptionDoubtful, "The counts vary no more than Poisson's, so theta is "
                 + "infinite. The result is that of a Poisson regression.");
@@ -201,7 +185,4 @@ internal sealed class RegressionReport
                     + "or family = negative-binomial.");
         }
     }
-
-    private string Name(Func<int, bool> isMeant) =>
-        FitReport.Quote([.. Columns.Where(isMeant).Select(column => _design.Columns[column].Name)]);
 }

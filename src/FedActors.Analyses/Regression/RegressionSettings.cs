@@ -10,9 +10,6 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
 {
     public Expression? Weights { get; private init; }
 
-    /// <summary>frequency, sampling or precision; empty without <see cref="Weights"/>.</summary>
-    public string WeightsAre { get; private init; } = "";
-
     /// <summary>The model of the treatment; null without propensity weights.</summary>
     public FormulaModel? Propensity { get; private init; }
 
@@ -34,7 +31,6 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
         var settings = new RegressionSettings(family, new FormulaModel(keys.ReadFormula("formula"), method))
         {
             Weights = keys.Has("weights") ? keys.ReadExpression("weights") : null,
-            WeightsAre = keys.Has("weights") ? $"{method.Weights}".ToLowerInvariant() : "",
             Propensity = propensity is null ? null : ReadPropensity(propensity.ReadFormula("formula")),
             Estimand = propensity?.ReadChoice("estimand", "ate", "ate", "att", "overlap") ?? "",
             IsByHospital = keys.ReadSwitch("by-hospital"),

@@ -11,6 +11,9 @@ public enum FitStatus
 
     /// <summary>The rounds are used up, or no step lowers the loss.</summary>
     Unfinished = 3,
+
+    /// <summary>Gradient steps have found the point. Only a sum can tell how near it is to the minimum.</summary>
+    Given = 4,
 }
 
 /// <summary>The state of a <see cref="Minimiser"/> between two sums. Nobody changes its arrays.</summary>

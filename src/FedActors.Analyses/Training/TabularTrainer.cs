@@ -62,23 +62,28 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients, ITrainsTables
         _model = ModelCatalog.Create(job.Model);
         return ValueTask.FromResult(new Readiness(null, _table.Rows)
         {
-            Notes = [.. Advise(job)],
+            Notes = [.. Advise(job.Model)],
         });
     }
 
     TabularTrainer ITrainsTables.Tables => this;
 
-    /// <summary>The training patients of a job without noise; null if the hospital has none.</summary>
+    /// <summary>The training patients of a job without noise. There may be none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
-    internal PatientTable? PrepareTable(ModelPlan model)
+    internal PatientTable PrepareTable(ModelPlan model) =>
+        Misfit(model, isPrivate: false) is { } misfit ? throw new FaultException(misfit) : _table;
+
+    /// <summary>Whether <see cref="PrepareTable"/> will succeed.</summary>
+    /// <param name="givesAdvice">Whether the hospital writes its doubts about the table to its own log.</param>
+    internal Readiness CheckTable(ModelPlan model, bool givesAdvice)
     {
-        if (Misfit(model, isPrivate: false) is not { } misfit)
-            return _table.Rows > 0 ? _table : null;
-        throw new FaultException(misfit);
+        if (Misfit(model, isPrivate: false) is { } misfit)
+            return new Readiness(misfit, 1);
+        return new Readiness(null, 1) { Notes = givesAdvice && _table.Rows > 0 ? [.. Advise(model)] : [] };
     }
 
-    /// <summary>Doubts about the prepared table, for the hospital's own log.</summary>
-    internal IEnumerable<string> Advise(JobPlan job) => _query is null ? [] : NotesOn(Preparation.Of(job.Model));
+    // Doubts about the prepared table, for the hospital's own log.
+    private IEnumerable<string> Advise(ModelPlan model) => _query is null ? [] : NotesOn(Preparation.Of(model));
 
     private IEnumerable<string> NotesOn(Preparation preparation) =>
         new[]

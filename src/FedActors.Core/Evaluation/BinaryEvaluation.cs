@@ -4,7 +4,6 @@
 //  Source:   Hanley, McNeil, Radiology 1982;143:29 (area = Mann-Whitney statistic, ties half).
 //  Error:    none from the ranks. Twice a rank is a whole number, and their sum is exact below 2^53.
 
-using System.Globalization;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 
@@ -22,7 +21,7 @@ public static class BinaryEvaluation
     /// <summary>The threshold that suits a share of positive patients: the share itself, to two digits, so that people
     /// can remember it. At most 0.99. One half if no patient or every patient is positive.</summary>
     public static double ThresholdFor(double share) => share is > 0 and < 1
-        ? Math.Min(0.99, double.Parse(NumberText.Of(share, digits: 2), CultureInfo.InvariantCulture))
+        ? Math.Min(0.99, NumberText.Round(share, digits: 2))
         : 0.5;
 
     /// <summary>The metrics of one model on one set of patients.</summary>

@@ -19,6 +19,10 @@ public static class NumberText
         return string.Create(CultureInfo.InvariantCulture, $"{text[..mark]}e{exponent}");
     }
 
+    /// <summary>The nearest number with this many significant digits.</summary>
+    public static double Round(double value, int digits) =>
+        double.Parse(Of(value, digits), CultureInfo.InvariantCulture);
+
     /// <summary>
     /// Rounds an upper bound up to the given number of significant digits, so that the printed bound also holds.
     /// </summary>

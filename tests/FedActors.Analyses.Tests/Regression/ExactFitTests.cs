@@ -75,7 +75,7 @@ public sealed class ExactFitTests
         Assert.That(result.Warnings[0].Text, Does.Contain("extra'").And.Not.Contain("age'"));
         Assert.That(result.Terms[^1].Estimate, Is.Null);
         Assert.That(result.Terms[^2].StandardError, Is.Positive);
-        Assert.That(result.Terms.Select(term => term.P), Is.All.Null);
+        Assert.That(result.Terms[^1].P, Is.Null);
     }
 
     [Test]
@@ -142,11 +142,11 @@ public sealed class ExactFitTests
     }
 
     [Test]
-    public async Task A_fit_whose_rounds_are_used_up_says_so_and_has_no_p_values()
+    public async Task A_fit_whose_rounds_are_used_up_says_so_and_has_no_estimates()
     {
         var result = await FitAsync(Sick, rounds: 2);
         Assert.That((result.Converged, result.Warnings.Single().Code), Is.EqualTo((false, "FA-4033")));
-        Assert.That(result.Terms.Select(term => term.P), Is.All.Null);
+        Assert.That(result.Terms.Select(term => term.Estimate), Is.All.Null);
     }
 
     [TestCase(0, true)]
@@ -157,7 +157,8 @@ public sealed class ExactFitTests
         weights[2] += offset;
         var job = PlanJob(Sick, new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, L2: 0));
 
-        var result = await RunAsync(job, new GivenWeights(weights), Sick);
+        var result = await RunAsync(
+            job, new Sequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
 
         Assert.That(result.Converged, Is.EqualTo(isReached));
         Assert.That(result.Terms.Select(term => term.P.HasValue), Is.All.EqualTo(isReached));
@@ -225,14 +226,14 @@ public sealed class ExactFitTests
     private static Task<JobResult> FitAsync(PatientTable[] hospitals, double l2 = 0, int rounds = 500)
     {
         var job = PlanJob(hospitals, new TrainingPlan(Algorithm.Newton, rounds, 1, 1, null, l2));
-        return RunAsync(job, new ExactFit(job, _ => job), hospitals);
+        return RunAsync(job, new TrainedRegression(job, _ => job), hospitals);
     }
 
     // The tables are prepared already, so no question reads records.
     private static async Task<JobResult> RunAsync(JobPlan job, IAnalysis fit, PatientTable[] hospitals)
     {
         var patients = Array.ConvertAll(hospitals, table => new JobPatients(null!, null!, new TabularTrainer(table)));
-        return (await DirectFederation.RunAsync(job, new Sequence(fit, new EstimateTerms(job, _ => job)), patients)).Result;
+        return (await DirectFederation.RunAsync(job, fit, patients)).Result;
     }
 
     private static JobPlan PlanJob(PatientTable[] hospitals, TrainingPlan training)

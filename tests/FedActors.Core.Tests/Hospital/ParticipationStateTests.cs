@@ -1,4 +1,4 @@
-using FedActors.Analyses.Regression;
+using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
@@ -50,7 +50,7 @@ public sealed class ParticipationStateTests
     {
         var job = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Newton } };
         var offer = Offer(1) with { Plan = job, PlanHash = PlanHash.Of(job) };
-        var run = new AnalysisRun(job, new ExactFit(job, _ => job));
+        var run = new AnalysisRun(job, new TrainedRegression(job, _ => job));
         var facts = Facts with
         {
             Round = run.PlanRound(run.Start(GlobalModel.None), offer.Cohort),

@@ -1,5 +1,6 @@
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.TestKit.Reference;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 

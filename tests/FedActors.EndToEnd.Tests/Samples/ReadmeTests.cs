@@ -1,3 +1,5 @@
+using FedActors.TestKit.Reference;
+
 namespace FedActors.EndToEnd.Tests.Samples;
 
 /// <summary>The first command in a sample's README prints the output shown there, and gives the recorded weights and

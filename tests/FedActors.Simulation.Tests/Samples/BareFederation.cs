@@ -1,6 +1,5 @@
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Aggregation;
@@ -23,7 +22,8 @@ internal static class BareFederation
         job = job with { Training = job.Training with { Algorithm = Algorithm.Newton, Rounds = 12 } };
         var hospitals = data.Hospitals.Select(one =>
             new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
-        var (state, _) = DirectFederation.RunAsync(job, new ExactFit(job, _ => job), [.. hospitals]).GetAwaiter().GetResult();
+        var fit = new TrainedRegression(job, _ => job);
+        var (state, _) = DirectFederation.RunAsync(job, fit, [.. hospitals]).GetAwaiter().GetResult();
         return [.. state.Weights.Parameters];
     }
 

@@ -1,0 +1,184 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>
+/// Runs the fit of the analysis <c>regression</c> on the prepared table of a training, and publishes the coefficients.
+/// An exact fit takes all its steps. After gradient steps, only its last step runs, and tells how far the best fit is.
+/// See Regression/ExactFit.md.
+/// </summary>
+public sealed class TrainedRegression : IAnalysis
+{
+    // The sum at the estimates, and the same again if it finds patients with several rows.
+    private const int SumsOfCheck = 2;
+
+    private static readonly Fault EntryTimesMissing = new(FaultNumber.EntryTimesMissing,
+        "Patients have several rows, but the job names no entry time. So each row counts as at risk from time 0.",
+        "job.target.start",
+        "If the rows are periods of one follow-up, name the column of their beginning in target.start. If each row "
+            + "really begins at time 0, name a column of zeros.");
+
+    private readonly Func<State, JobPlan> _planIn;
+    private readonly TrainingPlan _training;
+    private readonly bool _isExact;
+    private readonly FitModel _fitting;
+
+    /// <param name="planIn">The job with its inputs decided.</param>
+    public TrainedRegression(JobPlan job, Func<State, JobPlan> planIn)
+    {
+        _planIn = planIn;
+        _training = job.Training;
+        _isExact = job.IsExactFit;
+        _fitting = new FitModel(job, "fit", _isExact ? _training.Rounds + 1 : SumsOfCheck, CreateInput);
+        // Epsilon does not cover exact sums.
+        Limits = job.Privacy.Mode == PrivacyMode.Off
+            ? _fitting.Limits with { IsExact = _isExact }
+            : new Disclosure(MostRounds: 0);
+    }
+
+    public Disclosure Limits { get; }
+
+    private bool MayAsk => Limits.MostRounds > 0;
+
+    public State Start(State before)
+    {
+        if (!MayAsk)
+            return before;
+        if (!_isExact)
+            return _fitting.Keep(before, AdoptWeights(before));
+        var search = Search.Begin(_planIn(before).Model.Layout.Length);
+        return AdoptPoint(_fitting.Keep(before, new Fit(FitStage.Newton) { Search = search }));
+    }
+
+    public Step? NextStep(State state)
+    {
+        if (!MayAsk || _fitting.Ask(state) is not { } question)
+            return null;
+        if (question.Step is NewtonStep)
+            return new SumStep("fit", _planIn(state), question) { Iteration = state.Sums + 1 };
+        return new SumStep(state.Sums == 0 ? "check" : "errors", _planIn(state), question);
+    }
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var isSearching = _fitting.Read(state).Stage == FitStage.Newton;
+        state = _fitting.Fold(state, sum);
+        if (!isSearching)
+            return state;
+        var fit = _fitting.Read(state);
+        if (fit.Counts is { Overlapping: > 0, Recurring: 0 } && LacksEntryTimes(_planIn(state).Model))
+            throw new FaultException(EntryTimesMissing);
+        return AdoptPoint(state) with { Loss = fit.Search!.MeanLoss };
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var plan = _planIn(state);
+        var method = CreateMethod(plan.Model);
+        var fit = MayAsk ? _fitting.Read(state) : AdoptWeights(state);
+        var terms = Contrast.List(plan.Model);
+        if (_isExact)
+            result = result.WithWeights(state.Weights);
+        result = result with { Methods = [.. result.Methods, .. DescribeFit(plan, method, fit.Search!)] };
+        string[] names = [.. terms.Select(term => term.Name)];
+        var report = new FitReport(method, fit, new Estimates(method, fit, terms), names, ListRemedies(fit.Search!));
+        return WarnOfRows(report.AddTo(result), plan.Model, fit);
+    }
+
+    private static bool LacksEntryTimes(ModelPlan model) =>
+        model.Kind == ModelKind.Cox && Preparation.Of(model).Target.Start is null;
+
+    private Fit AdoptWeights(State state)
+    {
+        double[] weights = [.. state.Weights.As(_planIn(state).Model.Layout).Parameters];
+        var search = Search.Begin(weights.Length) with { Point = weights, Status = FitStatus.Given };
+        return new Fit(FitStage.Errors) { Search = search };
+    }
+
+    private State AdoptPoint(State state) => state with
+    {
+        Weights = GlobalModel.Of(_fitting.Read(state).Search!.Point, element: _planIn(state).Model.Element),
+    };
+
+    private FitMethod CreateMethod(ModelPlan model)
+    {
+        Family? family = model.Kind switch
+        {
+            ModelKind.LinearRegression => new Family.Gaussian(),
+            ModelKind.LogisticRegression => new Family.Binomial(),
+            _ => null,
+        };
+        return new FitMethod(family, model.Layout.Length)
+        {
+            Model = (SecondOrderModel)ModelCatalog.Create(model),
+            L2 = _training.L2,
+            MostInSearch = _training.Rounds,
+            Errors = StandardErrors.Automatic,
+        };
+    }
+
+    private FitInput CreateInput(State state)
+    {
+        var model = _planIn(state).Model;
+        // Gradient steps have given their advice already.
+        var givesAdvice = _isExact && state.Sums == 0;
+        return new FitInput(CreateMethod(model), (patients, _) => new(FindTrainer(patients).PrepareTable(model)))
+        {
+            Check = patients => FindTrainer(patients).CheckTable(model, givesAdvice),
+        };
+    }
+
+    // The trainer keeps the prepared table from one round to the next.
+    private static TabularTrainer FindTrainer(JobPatients patients) =>
+        (patients.Trainer as ITrainsTables)?.Tables ?? new TabularTrainer(patients.Train, patients.Test);
+
+    private FitRemedies ListRemedies(Search search) => new(
+        Separation: "Leave the input out, join rare values, or set training.l2 above 0.",
+        Unfinished: search.Sums >= _training.Rounds
+            ? "Raise training.rounds."
+            : "Look for separation and for extreme values of the inputs, or raise training.l2.");
+
+    private IEnumerable<string> DescribeFit(JobPlan plan, FitMethod method, Search search)
+    {
+        if (_isExact)
+            yield return $"The model was fitted by {(method.Objective.IsWide ? "L-BFGS" : "Newton's method")} with "
+                + $"step halving, from {search.Sums} exact sums over all hospitals. Every row has the same weight.";
+        else
+            yield return $"The model was trained with {EnumText.Of(_training.Algorithm)}.";
+        if (plan.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
+            yield return "A patient with several rows has the same weight as a patient with one row.";
+        if (method.IsCox)
+            yield return "The Cox model is stratified by hospital, and uses Efron's method for tied times.";
+        if (Preparation.Of(plan.Model).Target.Start is { } start)
+            yield return $"A row is at risk only after its entry time '{start}'.";
+        if (plan.Model.Outcome == OutcomeKind.Class)
+            yield return $"Each class is compared with '{plan.Model.Classes[0]}'.";
+        if (_training.L2 > 0)
+            yield return $"A ridge penalty (l2 = {NumberText.Of(_training.L2)}) pulls the coefficients towards 0. So "
+                + "there are no p-values, and intervals are approximate. To turn the penalty off, set training.l2 = 0.";
+        if (plan.Evaluation.HeldOut > 0)
+            yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";
+    }
+
+    private static JobResult WarnOfRows(JobResult result, ModelPlan model, Fit fit)
+    {
+        if (fit.Final is not { } final)
+            return result;
+        var rare = final.SmallerSides.Index().Where(side => side.Item is > 0 and < FitReport.EnoughPatients);
+        if (rare.Select(side => model.Features[side.Index]).ToArray() is [_, ..] names)
+            result = result.Warn(FaultNumber.FewClusters,
+                $"Fewer than {FitReport.EnoughPatients} patients have these inputs, or lack them: "
+                + $"{FitReport.Quote(names)}. Patients have several rows, so the intervals and p-values of these "
+                + "inputs can be far too small. Leave the inputs out.");
+        if (fit.Counts!.Overlapping > 0 && LacksEntryTimes(model))
+            result = result.Warn(EntryTimesMissing.Number, $"{EntryTimesMissing.What} {EntryTimesMissing.Fix}");
+        return result;
+    }
+}
