@@ -1,4 +1,7 @@
 
+using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
+
 namespace FedActors.Data;
 
 /// <summary>One view of a job. It ends only once, so a late call cannot disturb the job's next view.</summary>

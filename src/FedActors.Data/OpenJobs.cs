@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
 
 namespace FedActors.Data;

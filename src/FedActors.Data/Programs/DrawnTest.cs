@@ -1,3 +1,5 @@
+using FedActors.Core.Evaluation;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>A program's test of a model, with the pictures that the program has drawn.</summary>

@@ -1,4 +1,6 @@
+using FedActors.Analyses.Training;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 

@@ -1,3 +1,6 @@
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>The copies of a job's patients in the program's folder: one to train on, and one to test with.</summary>

@@ -1,3 +1,7 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>The settings and the version of the program that a job runs. An accepted job keeps both.</summary>

@@ -1,3 +1,6 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>The faults of a training program.</summary>

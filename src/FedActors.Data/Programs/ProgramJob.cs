@@ -1,3 +1,7 @@
+using System.Collections.Immutable;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>What the trainer of a program must know of a job.</summary>

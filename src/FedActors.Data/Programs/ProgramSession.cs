@@ -1,3 +1,7 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>The process of a job's program, and the line to it. An attached program has only the line.</summary>

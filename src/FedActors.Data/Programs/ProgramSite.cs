@@ -1,3 +1,6 @@
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>Where a job's program works.</summary>

@@ -1,3 +1,7 @@
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>One round of training, or one test of a model.</summary>

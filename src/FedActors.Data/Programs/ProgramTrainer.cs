@@ -1,3 +1,8 @@
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>

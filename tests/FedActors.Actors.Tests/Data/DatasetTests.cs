@@ -1,7 +1,6 @@
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

@@ -151,11 +151,11 @@ public sealed class ProgramIsolationTests : IDisposable
         Assert.That($"{refusal}", Does.StartWith("FA-4056").And.Contain($"{second}"));
         Assert.That((await trainer.PrepareAsync(Job, stop)).Fault?.Code, Is.EqualTo("FA-4056"), "a job without a hash");
 
-        trainer.TryUse(changed with { Approved = [first, second] });
+        trainer.Choice.TryUse(changed with { Approved = [first, second] });
         Assert.That(await RunAsync(trainer, Naming(second), stop), Is.EqualTo(2));
         Assert.That(await RunAsync(trainer, Naming(first), stop), Is.EqualTo(1), "the older job continues");
 
-        trainer.TryUse(changed with { Approved = [second] });
+        trainer.Choice.TryUse(changed with { Approved = [second] });
         Assert.That((await trainer.PrepareAsync(Naming(first), stop)).Fault?.Code, Is.EqualTo("FA-4056"), "withdrawn");
     }
 
