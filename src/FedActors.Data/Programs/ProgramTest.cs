@@ -13,7 +13,7 @@ using FedActors.Core.Jobs;
 namespace FedActors.Data.Programs;
 
 /// <summary>Checks a program's test of a model against the job and the held-out rows.</summary>
-internal sealed class ProgramTest(JobPlan job, Records heldOut)
+internal sealed class ProgramTest(ProgramJob job, Records heldOut)
 {
     // A program may compute in 16 bits.
     private const double SumSlack = 0.02;
@@ -34,7 +34,7 @@ internal sealed class ProgramTest(JobPlan job, Records heldOut)
     {
         var pairs = ReadTensors(predictions, 2L * _rows * _outputs, "predictions and outcomes");
         var sent = ReadTensors(metrics, 4L * Metric.MostDeclared * (_rows + 1), "values of metrics");
-        var declared = job.Evaluation.Metrics;
+        var declared = job.Metrics;
         return ReadPairs(pairs) with
         {
             Own = [.. declared.Select(metric => Add(metric, sent.GetValueOrDefault(metric.Name)))],
@@ -76,8 +76,7 @@ internal sealed class ProgramTest(JobPlan job, Records heldOut)
         try
         {
             var truth = CreateOutcomes(outcomes);
-            // A declared network leaves out the images that it cannot read.
-            if (truth.Rows != _rows && pairs.Count > 0 && job.Model.IsUnknownProgram)
+            if (truth.Rows != _rows && pairs.Count > 0)
                 throw new FormatException(
                     $"There are {truth.Rows:#,0} predictions, but {_rows:#,0} rows have held_out = 1.");
             return new Predictions(CheckAnswers(answers, truth.Rows), truth)
@@ -127,7 +126,7 @@ internal sealed class ProgramTest(JobPlan job, Records heldOut)
 
     private OutcomeMatch Compare(Outcomes sent)
     {
-        if (sent.Rows == 0 || !job.Model.IsUnknownProgram)
+        if (sent.Rows == 0)
             return OutcomeMatch.SameRows;
         var expected = PreparedTable.OutcomesOf(_target, heldOut, "job.target").Labels.ToArray();
         var found = sent.Labels.ToArray();
