@@ -81,7 +81,7 @@ public interface IStoredLedger : IDisposable
 public sealed class PrivacyLedger
 {
     /// <summary>The most characters in the name of a scope.</summary>
-    public const int LongestScope = 200;
+    public const int LongestScope = SignedLedgerHead.LongestScope;
 
     private readonly ImmutableDictionary<long, LedgerGrant> _grants;
     private readonly ImmutableDictionary<(string Job, Digest Plan), long> _newest;

@@ -1,3 +1,6 @@
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
 namespace FedActors.Protocol.Messages;
 
 /// <summary>A hospital that is not in a round's sum, with the phase and the reason.</summary>

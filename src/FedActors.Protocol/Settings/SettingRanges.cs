@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace FedActors.Protocol.Settings;
 
 /// <summary>Checks a record of settings against its <see cref="SettingAttribute"/>s. A node does this before it uses a

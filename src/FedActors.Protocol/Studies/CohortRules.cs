@@ -1,3 +1,9 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Settings;
+
 namespace FedActors.Protocol.Studies;
 
 /// <summary>Which hospitals a round invites and needs, and how long the hub waits for them.</summary>

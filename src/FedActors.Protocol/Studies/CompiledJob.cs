@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using System.Text;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
 

@@ -1,3 +1,6 @@
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
+
 namespace FedActors.Protocol.Studies;
 
 /// <summary>All that the hub needs to schedule a job. The researcher signs the terms. They name the job's settings by

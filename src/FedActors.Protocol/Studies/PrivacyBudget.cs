@@ -1,3 +1,5 @@
+using FedActors.Protocol.Numerics;
+
 namespace FedActors.Protocol.Studies;
 
 /// <summary>An epsilon and a delta. They can be spent, requested or allowed.</summary>

@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Core.Dictionaries;
+
+/// <summary>Declares the columns of a dataset. Upper and lower case in their names do not matter.</summary>
+[SuppressMessage("Naming", "CA1711", Justification = "Data dictionary is the term of clinical research.")]
+public sealed class DataDictionary
+{
+    private readonly ILookup<string, DeclaredColumn> _byName;
+    private readonly DeclaredColumn[] _patterns;
+    private readonly NamePattern[] _upperCasePatterns;
+
+    public DataDictionary(params IEnumerable<DeclaredColumn> entries)
+    {
+        Entries = [.. entries];
+        _byName = Entries.ToLookup(entry => entry.Name, StringComparer.OrdinalIgnoreCase);
+        _patterns = [.. Entries.Where(entry => entry.IsPattern).OrderByDescending(entry => entry.Name.Length)];
+        _upperCasePatterns = [.. _patterns.Select(entry => new NamePattern(entry.Name.ToUpperInvariant()))];
+    }
+
+    /// <summary>In the order of the file.</summary>
+    public ImmutableArray<DeclaredColumn> Entries { get; }
+
+    /// <summary>Whether the column says whose a row is, or who is held out. No job can reach such a column.</summary>
+    public static bool IsReserved(string column) => column.ToUpperInvariant() is "HOSPITAL" or "PATIENT" or "HELD_OUT";
+
+    /// <summary>The declaration of a column; null if it has none. Its own entry wins, then the longest pattern.
+    /// </summary>
+    public DeclaredColumn? Find(string column)
+    {
+        var entry = FindEntry(column);
+        return entry is { IsPattern: true } ? entry with { Name = column } : entry;
+    }
+
+    /// <param name="where">The key that names the column, for the fault.</param>
+    /// <exception cref="FaultException">FA-2071: the column is not declared.</exception>
+    public DeclaredColumn Require(string column, string where)
+    {
+        if (Find(column) is { } declared)
+            return declared;
+        var nearest = NearestName.Of(column, Entries.Select(entry => entry.Name));
+        var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
+        throw new FaultException(new Fault(FaultNumber.ColumnNotDeclared,
+            $"The dictionary declares no column '{PeerText.Safe(column)}'.", where,
+            $"{hint}A job reaches only declared columns. Correct the name, or declare the column."));
+    }
+
+    /// <summary>The entries of these columns, with one entry for each column that a pattern covers.</summary>
+    public DataDictionary Expand(IEnumerable<string> columns)
+    {
+        var byEntry = columns.ToLookup(column => FindEntry(column)?.Name);
+        return new DataDictionary(Entries.SelectMany(entry => byEntry[entry.Name]).Select(column => Find(column)!));
+    }
+
+    private DeclaredColumn? FindEntry(string column)
+    {
+        if (column.Length > NamePattern.Longest || IsReserved(column))
+            return null;
+        if (_byName[column].FirstOrDefault() is { } own)
+            return own;
+        var upperCase = column.ToUpperInvariant();
+        var index = Array.FindIndex(_upperCasePatterns, pattern => pattern.Matches(upperCase));
+        return index < 0 ? null : _patterns[index];
+    }
+}

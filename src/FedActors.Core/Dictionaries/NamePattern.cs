@@ -1,0 +1,47 @@
+namespace FedActors.Core.Dictionaries;
+
+/// <summary>A name of columns or tensors in which <c>*</c> stands for any text. Names and patterns can come from an
+/// untrusted job, and each name meets each pattern. So both have limits.</summary>
+public sealed class NamePattern(string text)
+{
+    /// <summary>The most characters in a name or a pattern.</summary>
+    public const int Longest = 200;
+
+    /// <summary>The most patterns in one list.</summary>
+    public const int MostPatterns = 100;
+
+    private const int MostStars = 4;
+
+    private readonly string[] _parts = text.Split('*');
+
+    /// <summary>Why these names and patterns exceed the limits, as a sentence; null if they do not.</summary>
+    public static string? FindExcess(IReadOnlyCollection<string> names)
+    {
+        if (names.FirstOrDefault(name => name.Length > Longest) is { } tooLong)
+            return $"The name '{tooLong[..20]}...' has more than {Longest} characters.";
+        if (names.FirstOrDefault(name => name.AsSpan().Count('*') > MostStars) is { } starry)
+            return $"The pattern '{starry}' has more than {MostStars} stars.";
+        if (names.Count(name => name.Contains('*', StringComparison.Ordinal)) > MostPatterns)
+            return $"More than {MostPatterns} names are patterns.";
+        return null;
+    }
+
+    /// <summary>Whether the whole name fits. Upper and lower case differ.</summary>
+    public bool Matches(ReadOnlySpan<char> name)
+    {
+        if (_parts.Length == 1)
+            return name.SequenceEqual(text);
+        if (!name.StartsWith(_parts[0]))
+            return false;
+        var rest = name[_parts[0].Length..];
+        // The earliest place of each part leaves the most room for the later parts.
+        foreach (var part in _parts.AsSpan(1..^1))
+        {
+            var at = rest.IndexOf(part);
+            if (at < 0)
+                return false;
+            rest = rest[(at + part.Length)..];
+        }
+        return rest.EndsWith(_parts[^1]);
+    }
+}

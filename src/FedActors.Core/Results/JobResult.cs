@@ -1,0 +1,169 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Results;
+
+/// <summary>
+/// What a job publishes: <c>result.json</c>. It holds no time, path, attempt or open sum. A part that does not apply is
+/// absent. A hidden or undefined number is null in the file.
+/// </summary>
+/// <param name="Hospitals">The hospitals that are in at least one sum, sorted.</param>
+public sealed record JobResult(string Job, string Analysis, ImmutableArray<string> Hospitals)
+{
+    [JsonPropertyOrder(-1)]
+    public string Schema { get; init; } = "fedactors.result/1";
+
+    /// <summary>Whether a fit has reached its optimum; null if nothing has checked this.</summary>
+    public bool? Converged { get; init; }
+
+    /// <summary>The filter that selected the patients; null if the job has none.</summary>
+    public string? Where { get; init; }
+
+    /// <summary>The formula of the analysis, as R writes it; null if it has none.</summary>
+    public string? Formula { get; init; }
+
+    public PatientCounts? Patients { get; init; }
+
+    /// <summary>On the scale of the linear predictor, for one unit of the column, and named as R names them.</summary>
+    [JsonIgnore]
+    public ImmutableArray<Term> Terms { get; init; } = [];
+
+    // The file has no key for an empty list of terms.
+    [JsonInclude]
+    [JsonPropertyName("terms")]
+    internal Term[]? WrittenTerms
+    {
+        get => Terms.IsEmpty ? null : [.. Terms];
+        init => Terms = [.. (value ?? []).Select(term => term.WithoutNaN())];
+    }
+
+    /// <summary>What exp(estimate) of a term is called, such as "odds ratio"; null if it has no meaning.</summary>
+    public string? Ratio { get; init; }
+
+    /// <summary>Statistical tests; null if the analysis makes none.</summary>
+    public ImmutableArray<ResultTest>? Tests { get; init; }
+
+    /// <summary>How a regression predicts for new patients; null if it cannot.</summary>
+    public Score? Score { get; init; }
+
+    /// <summary>How the final model did in the hospitals' test.</summary>
+    public TestedMetrics? Metrics { get; init; }
+
+    /// <summary>Who the <see cref="Metrics"/> come from.</summary>
+    public TestedPatients? Evaluation { get; init; }
+
+    public ImmutableArray<ResultTable> Tables { get; init; } = [];
+
+    public ImmutableArray<ResultCurve> Curves { get; init; } = [];
+
+    /// <summary>The figures of the analysis <c>describe</c>, without small counts.</summary>
+    public JsonNode? Description { get; init; }
+
+    /// <summary>Sentences that say how the figures were computed, for a paper's methods.</summary>
+    public ImmutableArray<string> Methods { get; init; } = [];
+
+    public ImmutableArray<StepHospitals> Steps { get; init; } = [];
+
+    public ImmutableArray<Warning> Warnings { get; init; } = [];
+
+    public ResultPrivacy Privacy { get; init; } = new("off");
+
+    public SecureAggregationSummary? SecureAggregation { get; init; }
+
+    /// <summary>Counts above 0 and below this number are hidden.</summary>
+    public int MinimumCount { get; init; }
+
+    public TrainingSummary? Training { get; init; }
+
+    /// <summary>The round of training with the best model, if the job keeps that one; 0 is the initial model.</summary>
+    public int? KeptRound { get; init; }
+
+    /// <summary>Everything that a prediction needs except the weights; null for a job without a model.</summary>
+    public JsonObject? Model { get; init; }
+
+    /// <summary>The <see cref="ModelHash"/>, which covers the weights and their meaning; null without weights.
+    /// </summary>
+    public string? ModelSha256 { get; init; }
+
+    /// <summary>Identifies the weights, as the hub stores them; null for a job without a model.</summary>
+    public string? WeightsSha256 { get; init; }
+
+    /// <summary>The job with everything that its sums have decided. It is not published.</summary>
+    [JsonIgnore]
+    public JobPlan? Plan { get; init; }
+
+    /// <summary>Reads <see cref="ToBytes"/>.</summary>
+    public static JobResult Parse(ReadOnlySpan<byte> bytes) =>
+        JsonSerializer.Deserialize<JobResult>(bytes, ResultJson.Indented)!;
+
+    /// <summary>The content of <c>result.json</c>. The hub's database holds the same bytes.</summary>
+    public byte[] ToBytes() => [.. JsonSerializer.SerializeToUtf8Bytes(this, ResultJson.Indented), (byte)'\n'];
+
+    /// <summary>The hospitals whose patients are in the result. With noise, only those that took part are known.
+    /// </summary>
+    public int CountHospitals() => Patients?.Hospitals ?? Hospitals.Length;
+
+    /// <summary>The result with one more warning.</summary>
+    public JobResult Warn(FaultNumber number, string text) =>
+        this with { Warnings = Warnings.Add(new Warning(number.Code(), text)) };
+
+    /// <summary>The result with one more sentence about its methods.</summary>
+    public JobResult Explain(string method) => this with { Methods = Methods.Add(method) };
+
+    public JobResult Add(ResultTest test) => this with { Tests = (Tests ?? []).Add(test) };
+
+    public JobResult Add(ResultTable table) => this with { Tables = Tables.Add(table) };
+
+    /// <summary>The result with this curve, unless the curve has no point.</summary>
+    public JobResult Add(ResultCurve curve) =>
+        curve.Points.Length == 0 ? this : this with { Curves = Curves.Add(curve) };
+
+    public ResultTable? FindTable(string name) => Tables.FirstOrDefault(table => table.Name == name);
+
+    public ResultCurve? FindCurve(string name) => Curves.FirstOrDefault(curve => curve.Name == name);
+
+    /// <summary>The result of a job that trains the model of this plan.</summary>
+    public JobResult WithModel(JobPlan decided) =>
+        this with { Plan = decided, Model = ModelSettings.Describe(decided) };
+
+    /// <summary>The result with the hashes of these weights. They belong to the model of <see cref="Plan"/>.</summary>
+    public JobResult WithWeights(GlobalModel weights) => this with
+    {
+        ModelSha256 = $"{ModelHash.Of(Plan!.Model, weights.As(Plan.Model.Layout).ParametersHash)}",
+        WeightsSha256 = $"{weights.Hash}",
+    };
+
+    /// <summary>The result with one more key in its <see cref="Model"/>.</summary>
+    public JobResult AddToModel(string key, JsonNode value)
+    {
+        var model = Model?.DeepClone().AsObject() ?? [];
+        model[key] = value;
+        return this with { Model = model };
+    }
+
+    /// <summary>One coefficient, with its 95 % interval and its two-sided p-value.</summary>
+    public sealed record Term(
+        string Name,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? Estimate,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? StandardError,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? Low,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? High,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? P)
+    {
+        internal Term WithoutNaN() => new(Name, Keep(Estimate), Keep(StandardError), Keep(Low), Keep(High), Keep(P));
+
+        private static double? Keep(double? number) => number is double.NaN ? null : number;
+    }
+
+    /// <param name="Code">FA-nnnn.</param>
+    public sealed record Warning(string Code, string Text)
+    {
+        public override string ToString() => $"{Code}: {Text}";
+    }
+}

@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Results;
+
+/// <summary>The persons of a job, not their rows. A hidden count is NaN.</summary>
+/// <param name="Total">All patients of the hospitals' datasets: used, held out and left out.</param>
+/// <param name="Used">Those that the fit or the description is made of.</param>
+/// <param name="Events">Used patients with the outcome; null unless the outcome is an event.</param>
+public sealed record PatientCounts(
+    double Total, double Used, double HeldOut, double? Events, ImmutableArray<LeftOutPatients> LeftOut)
+{
+    /// <summary>The hospitals that gave a used patient; null with noise.</summary>
+    public int? Hospitals { get; init; }
+
+    /// <summary>The rows of the used patients; null if each has one row.</summary>
+    public double? Rows { get; init; }
+
+    /// <summary>Roughly the standard deviation of the noise in a count; null if the counts are exact.</summary>
+    public double? Noise { get; init; }
+}
+
+/// <param name="Reason"><c>where</c>, or the value that these patients lack.</param>
+public sealed record LeftOutPatients(string Reason, double Patients);
+
+/// <summary>The patients that tested the final model.</summary>
+/// <param name="HeldOut">False if they also trained it.</param>
+public sealed record TestedPatients(bool HeldOut, double Patients);
+
+/// <summary>A published table.</summary>
+/// <param name="Name">Also names its CSV file.</param>
+/// <param name="Columns">The names of a row's labels, then those of its values.</param>
+public sealed record ResultTable(string Name, ImmutableArray<string> Columns, ImmutableArray<ResultRow> Rows);
+
+/// <param name="Values">NaN for a hidden or undefined number.</param>
+public sealed record ResultRow(ImmutableArray<string> Labels, double[] Values);
+
+/// <summary>A published curve.</summary>
+/// <param name="Name">Also names its CSV file.</param>
+/// <param name="Points">Each has one number for each column: x, y, and further ones.</param>
+public sealed record ResultCurve(string Name, ImmutableArray<string> Columns, double[][] Points)
+{
+    /// <summary>Tells curves of the same name apart, such as <c>sex=F</c>; null if there is only one.</summary>
+    public string? Group { get; init; }
+}
+
+/// <summary>A statistical test. A number that does not exist is NaN.</summary>
+/// <param name="Statistic">Chi-square, unless the test has a <see cref="ResidualDf"/> or its name says otherwise.
+/// </param>
+/// <param name="P">Two-sided.</param>
+public sealed record ResultTest(string Name, double Statistic, double Df, double P)
+{
+    /// <summary>The second degrees of freedom, if the statistic is F.</summary>
+    public double? ResidualDf { get; init; }
+}
+
+/// <summary>A prediction for each patient. Both texts are expressions for the analysis <c>validate</c>, and for R.
+/// </summary>
+/// <param name="Columns">What the columns of both texts mean.</param>
+public sealed record Score(string Target, string Prediction, ImmutableArray<ColumnMeaning> Columns)
+{
+    /// <summary>The setting of <c>validate</c> that holds the <see cref="Columns"/>, as JSON. <c>model.from</c> fills
+    /// it in.</summary>
+    public const string ColumnsKey = "prediction-columns";
+
+    /// <summary>The score with the meaning that this dictionary gives to its columns.</summary>
+    public static Score Declare(string target, string prediction, IEnumerable<string> columns, JobPlan job)
+    {
+        var dictionary = new DataDictionary(job.Dictionary);
+        var meanings = columns.Distinct().Select(column => ColumnMeaning.Of(dictionary.Find(column)!));
+        return new Score(target, prediction, [.. meanings]);
+    }
+}
+
+/// <summary>All rounds of one step.</summary>
+/// <param name="Hospitals">Those in at least one of its sums, sorted.</param>
+public sealed record StepHospitals(string Name, int Rounds, ImmutableArray<string> Hospitals);
+
+/// <param name="Rounds">The rounds that improved the model.</param>
+/// <param name="L2">The weight of the penalty.</param>
+public sealed record TrainingSummary(string Algorithm, int Rounds, double L2, long Seed);
+
+/// <param name="Threshold">The least number of hospitals in a sum that can be opened; 0 if secure aggregation is
+/// off.</param>
+/// <param name="ToleratedDropouts">A round still succeeds if this many hospitals drop out.</param>
+/// <param name="ToleratedColluders">This many hospitals can collude with the coordinator without learning the update of
+/// another hospital.</param>
+public sealed record SecureAggregationSummary(
+    bool Enabled, int Threshold, int RingBits, int ToleratedDropouts, int ToleratedColluders);
+
+/// <summary>The guarantee of a whole job. Without noise, it has only its mode.</summary>
+public sealed record ResultPrivacy(string Mode)
+{
+    public double? Epsilon { get; init; }
+
+    public double? Delta { get; init; }
+
+    public double? NoiseMultiplier { get; init; }
+
+    public double? SamplingRate { get; init; }
+
+    /// <summary>The rounds that a hospital may release, including spare attempts.</summary>
+    public long? Releases { get; init; }
+
+    /// <summary>The number of hospitals whose noise the bound relies on.</summary>
+    public int? Shares { get; init; }
+
+    /// <summary>The share of epsilon and delta that paid for the final evaluation.</summary>
+    public double? EvaluationShare { get; init; }
+
+    /// <summary>What people must read beside epsilon.</summary>
+    public string? Caveat { get; init; }
+}

@@ -1,0 +1,140 @@
+namespace FedActors.Core.Settings;
+
+/// <summary>Where noise is added, and who is therefore kept from learning about patients. Never change the names or
+/// numbers: policies and hashes contain them.</summary>
+public enum PrivacyMode
+{
+    /// <summary>No noise. What hospitals send is not protected.</summary>
+    Off = 0,
+
+    /// <summary>Each hospital adds all the noise itself. This protects patients from the hub, all other hospitals and
+    /// the model's users.</summary>
+    PatientLocal = 1,
+
+    /// <summary>
+    /// Each hospital adds a share of the noise, and the secure sum contains all of it. Each round has one clipped
+    /// gradient sum. This protects patients from the model's users and from a hub that follows the protocol, even
+    /// together with up to <see cref="PrivacyPlan.AssumedColluders"/> hospitals.
+    /// </summary>
+    PatientDistributed = 2,
+
+    /// <summary>As <see cref="PatientDistributed"/>, but the noise protects a whole hospital.</summary>
+    Hospital = 3,
+}
+
+/// <summary>The privacy guarantee of a job for each patient of a hospital. It covers all records of one patient. The
+/// accountants check the ranges of most numbers here.</summary>
+public sealed record PrivacyPlan(
+    [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
+        + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "
+        + "round). hospital: as patient-distributed, but the noise protects a whole hospital.", Default = "off")]
+    PrivacyMode Mode,
+    [Setting("Privacy limit of the whole job. FedActors calculates the noise from it.",
+        Example = "2", Minimum = double.MinValue)]
+    double? Epsilon = null,
+    [Setting("Standard deviation of the noise divided by the clip. Give either this or epsilon.",
+        Example = "1.1", Minimum = double.MinValue)]
+    double? NoiseMultiplier = null,
+    [Setting("Probability that the privacy guarantee fails: above 0, at most 1 divided by the number of patients.",
+        Minimum = double.MinValue)]
+    double Delta = 1e-6,
+    [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
+        + "shortened to half of it. auto: the length of the longest inputs that the dictionary allows, so that "
+        + "clipping does not lower the predicted risks. For mode hospital: 1.",
+        Default = "auto", Minimum = double.MinValue, Word = "auto")]
+    double Clip = 1,
+    [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
+    double SamplingRate = 1,
+    [Setting("Extra rounds in the privacy budget for failed attempts, as a share of all rounds: 0 to 10. The noise is "
+        + "calculated for all of them.", Maximum = 10)]
+    double Spare = 0.1,
+    [Setting("Shared noise: minimum number of hospitals in a sum.", Minimum = 1, Maximum = 100_000)]
+    int MinimumSurvivors = 3,
+    [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
+        Maximum = 100_000)]
+    int AssumedColluders = 1,
+    [Setting("Column that identifies the patient of a row. Hospitals whose data use another column decline the job. "
+        + "The column of a query is always called patient. Left out: each hospital decides. Without the column, "
+        + "each row is a patient.", Example = "patient")]
+    string? PatientId = null,
+    [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
+        + "larger of the two limits applies.", Maximum = 1)]
+    double MinimumSurvivorShare = 0)
+{
+    /// <summary>Whether the job leaves the clip to its analysis.</summary>
+    public bool DerivesClip { get; init; }
+
+    [Setting("Share of epsilon and delta that pays for a test of the final model and for counts of the patients. The "
+        + "training gets the rest. 0: the result has no figures about patients. Only for tables with a target of yes "
+        + "or no.", Maximum = 0.9)]
+    public double EvaluationShare { get; init; }
+
+    /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="cohort"/> hospitals were
+    /// invited.</summary>
+    public int SurvivorsOf(int cohort) =>
+        Math.Max(MinimumSurvivors, (int)Math.Ceiling(MinimumSurvivorShare * cohort - 1e-9));
+
+    /// <summary>Minimum number of honest hospitals whose noise is in such a sum.</summary>
+    public int HonestSharesOf(int cohort) => SurvivorsOf(cohort) - AssumedColluders;
+
+    /// <summary>Whether the noise is shared among the hospitals of a secure sum.</summary>
+    public bool IsDistributed => Mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital;
+
+    /// <summary>The faults within the section. Each fault names a key of <c>job.privacy</c>.</summary>
+    public IEnumerable<Fault> FindFaults()
+    {
+        List<Fault> faults = [];
+        if (Epsilon is { } epsilon)
+            faults.AddRange(PrivacyRange.Epsilon(epsilon));
+        if (NoiseMultiplier is { } noise)
+            faults.AddRange(PrivacyRange.NoiseMultiplier(noise));
+        if (Mode != PrivacyMode.Off)
+            faults.AddRange(RequireEpsilonOrNoise());
+        faults.AddRange(PrivacyRange.Delta(Delta));
+        faults.AddRange(PrivacyRange.SamplingRate(SamplingRate));
+        faults.AddRange(PrivacyRange.Clip(Clip));
+        if (IsDistributed && MinimumSurvivorShare == 0 && HonestSharesOf(0) < 1)
+            faults.Add(LackHonestHospital(0, "minimum-survivors", $"Set it to {AssumedColluders + 1} or more."));
+        return faults;
+    }
+
+    /// <summary>Why so many invited hospitals cannot share the noise; empty if they can.</summary>
+    public IEnumerable<Fault> FindFaults(int cohort)
+    {
+        if (!IsDistributed)
+            yield break;
+        var survivors = SurvivorsOf(cohort);
+        if (survivors <= cohort && HonestSharesOf(cohort) < 1)
+            yield return LackHonestHospital(cohort, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
+        if (MinimumSurvivors > cohort)
+            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+                $"The noise is shared by at least {MinimumSurvivors} survivors, "
+                    + $"but a round invites only {cohort} hospitals.",
+                "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
+    }
+
+    /// <summary>Why delta is too large for so many patients; null if it is not, or if their number is 0.</summary>
+    public Fault? CheckDelta(long patients)
+    {
+        if (patients <= 0 || Delta is not (> 0 and < 1) || Delta <= 1.0 / patients)
+            return null;
+        return new Fault(FaultNumber.DeltaOutOfRange,
+            $"delta = {NumberText.Of(Delta)} is above 1/{patients}: "
+                + "this would allow publishing all records of one patient.",
+            "delta", $"Give a delta above 0 and at most {NumberText.Of(1.0 / patients)}.");
+    }
+
+    private IEnumerable<Fault> RequireEpsilonOrNoise()
+    {
+        if (Epsilon is null && NoiseMultiplier is null)
+            yield return new Fault(FaultNumber.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
+                "epsilon", "Give one of them.");
+        if (Epsilon is not null && NoiseMultiplier is not null)
+            yield return new Fault(FaultNumber.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
+                "noise-multiplier", "Give one of them: each follows from the other.");
+    }
+
+    private Fault LackHonestHospital(int cohort, string key, string fix) => new(FaultNumber.ModeNeedsOtherSettings,
+        $"The job assumes that {AssumedColluders} of {SurvivorsOf(cohort)} survivors collude. "
+            + "Then no honest hospital adds noise.", key, fix);
+}

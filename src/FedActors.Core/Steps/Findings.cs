@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using FedActors.Core.Identity;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>
+/// What the analyses of a job have found: at most one record of each type. A later analysis reads the records of
+/// earlier ones. Immutable.
+/// </summary>
+/// <remarks>The bytes hold one line for each record: its <see cref="FindingAttribute"/> key, a space, and JSON. JSON keeps every bit of a
+/// double. A record must not contain a collection without a fixed order.</remarks>
+public sealed class Findings
+{
+    // No record has this key.
+    private const string KeptModelName = "kept-model";
+
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        IgnoreReadOnlyProperties = true,
+    };
+
+    private readonly ImmutableSortedDictionary<string, Entry> _entries;
+    private readonly Lazy<(ImmutableArray<byte> Bytes, Digest Hash)> _encoded;
+
+    private Findings(ImmutableSortedDictionary<string, Entry> entries)
+    {
+        _entries = entries;
+        _encoded = new(Encode);
+    }
+
+    /// <summary>Nothing was found yet. Its hash is the default digest, and nobody stores or sends its bytes.</summary>
+    public static Findings None { get; } = new(ImmutableSortedDictionary.Create<string, Entry>(StringComparer.Ordinal));
+
+    /// <summary>SHA-256 of <see cref="Bytes"/>.</summary>
+    public Digest Hash => _entries.IsEmpty ? default : _encoded.Value.Hash;
+
+    public ImmutableArray<byte> Bytes => _encoded.Value.Bytes;
+
+    /// <summary>SHA-256 of <see cref="State.Kept"/>; default if the job keeps no earlier model.</summary>
+    public Digest KeptModel =>
+        _entries.TryGetValue(KeptModelName, out var entry) && Digest.TryParse(entry.Text.Trim('"'), out var hash)
+            ? hash
+            : default;
+
+    /// <summary>Reads <see cref="Bytes"/>. Other bytes give findings with another hash than their own.</summary>
+    public static Findings Parse(ReadOnlySpan<byte> bytes)
+    {
+        var entries = None._entries.ToBuilder();
+        foreach (var line in Encoding.UTF8.GetString(bytes).Split('\n'))
+        {
+            if (line.Split(' ', 2) is [var name, var json])
+                entries[name] = new Entry(json);
+        }
+        return new Findings(entries.ToImmutable());
+    }
+
+    /// <summary>The record of this type; null if there is none. Repeated calls return the same object.</summary>
+    /// <exception cref="JsonException">The bytes are not such a record.</exception>
+    public T? Find<T>() where T : class => _entries.GetValueOrDefault(Declared<T>.Key)?.Read<T>();
+
+    /// <summary>The findings with this record. It replaces an earlier one of its type.</summary>
+    public Findings With<T>(T finding) where T : class =>
+        new(_entries.SetItem(Declared<T>.Key, new Entry(JsonSerializer.Serialize(finding, Json))));
+
+    /// <summary>The findings without the record of this type.</summary>
+    public Findings Without<T>() where T : class => new(_entries.Remove(Declared<T>.Key));
+
+    /// <summary>The findings with another <see cref="KeptModel"/>.</summary>
+    internal Findings WithKeptModel(Digest hash) => hash == default
+        ? new(_entries.Remove(KeptModelName))
+        : new(_entries.SetItem(KeptModelName, new Entry($"\"{hash}\"")));
+
+    private (ImmutableArray<byte>, Digest) Encode()
+    {
+        var lines = _entries.Select(entry => $"{entry.Key} {entry.Value.Text}\n");
+        var bytes = Encoding.UTF8.GetBytes(string.Concat(lines));
+        return (ImmutableCollectionsMarshal.AsImmutableArray(bytes), Digest.Of(bytes));
+    }
+
+    private static class Declared<T>
+    {
+        private static readonly string? DeclaredKey = typeof(T).GetCustomAttribute<FindingAttribute>()?.Key;
+
+        public static string Key => DeclaredKey
+            ?? throw new InvalidOperationException($"Declare a key for {typeof(T).Name} with [Finding].");
+    }
+
+    // Every reader gets the record from its text. So a node that has restarted sees exactly what the others see.
+    private sealed class Entry(string text)
+    {
+        private object? _record;
+
+        public string Text => text;
+
+        public T? Read<T>() where T : class => (T?)(_record ??= JsonSerializer.Deserialize<T>(text, Json));
+    }
+}

@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>
+/// Decides which vectors the federation adds. An analysis is a pure function from the sums so far to the next question.
+/// It has no patients, clock or I/O. The hub and every hospital build it from the same job.
+/// </summary>
+/// <remarks><see cref="Start"/>, <see cref="NextStep"/> and <see cref="Fold"/> must give equal bits on every platform.
+/// So they call no <c>Math.Pow</c>, <c>Exp</c> or <c>Log</c>. P-values belong in <see cref="Finish"/>.</remarks>
+public interface IAnalysis
+{
+    /// <summary>The most that this analysis asks, whatever the sums are.</summary>
+    Disclosure Limits { get; }
+
+    /// <summary>The weights that the job trains or applies, before any sum has decided something. Null if it has none.
+    /// </summary>
+    IJobModel? Model => null;
+
+    /// <summary>Why so many hospitals cannot carry out the analysis; empty if they can.</summary>
+    IEnumerable<Fault> FindFaults(int hospitals) => [];
+
+    /// <summary>The state before the first sum of this analysis.</summary>
+    /// <param name="before">What earlier analyses of the job have found, and the job's start weights.</param>
+    State Start(State before) => before;
+
+    /// <summary>The question of the next round; null if the analysis is finished.</summary>
+    Step? NextStep(State state);
+
+    /// <summary>The state after the hospitals have answered <see cref="NextStep"/>.</summary>
+    /// <exception cref="FaultException">The sum ends the job.</exception>
+    State Fold(State state, OpenSum sum);
+
+    /// <summary>Adds the findings to the job's result, and hides small counts.</summary>
+    /// <param name="state">The job's last state.</param>
+    JobResult Finish(State state, JobResult result);
+
+    /// <summary>Adds what the records of the rounds show. It follows the <see cref="Finish"/> of all analyses.
+    /// </summary>
+    JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) => result;
+}
+
+/// <summary>Builds the analysis that a job names.</summary>
+/// <exception cref="FaultException">The job names no known analysis, or its settings do not fit.</exception>
+public delegate IAnalysis AnalysisFactory(JobContext job);
+
+/// <summary>The limits of an analysis. A hospital answers no round beyond them.</summary>
+/// <param name="MostRounds">The most sums. Repeated attempts do not count.</param>
+public sealed record Disclosure(int MostRounds)
+{
+    /// <summary>What the approval page and the report say first about a job that <see cref="CanHoldRows"/>.</summary>
+    public const string RowsWarning = "This model can contain your patients' rows.";
+
+    /// <summary>All columns that the job reaches: inputs, target, filter and files. A hospital gives the job no other
+    /// column. The job of a program can have a pattern of its dictionary here, such as <c>f*</c>.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
+    /// <summary>One plain phrase for each kind of sum that may leave a hospital, for its data officer.</summary>
+    public ImmutableArray<string> Sums { get; init; } = [];
+
+    /// <summary>What the job does, and each of its formulas, as sentences for the data officer.</summary>
+    public ImmutableArray<string> Work { get; init; } = [];
+
+    /// <summary>The method in a few words, for logs and lists; null if the name of the analysis says it all.</summary>
+    public string? Method { get; init; }
+
+    /// <summary>The noise of each step, in their order. Repeated steps of one training share an entry. Empty for a job
+    /// without noise.</summary>
+    public ImmutableArray<StepNoise> Noise { get; init; } = [];
+
+    /// <summary>Whether the result can contain patients' rows, as a model does after gradient steps without noise.
+    /// </summary>
+    public bool CanHoldRows { get; init; }
+
+    /// <summary>Whether a program of the hospital answers. Such programs take turns.</summary>
+    public bool RunsProgram { get; init; }
+
+    /// <summary>The share of each hospital's patients that only tests a model.</summary>
+    public double HeldOut { get; init; }
+
+    /// <summary>Whether a formula computes with columns. Arithmetic can single out a patient.</summary>
+    public bool HasArithmetic { get; init; }
+
+    /// <summary>Whether the result has figures of single hospitals.</summary>
+    public bool ShowsHospitals { get; init; }
+
+    /// <summary>The analysis ends unless it has this many patients for each coefficient; null if it has no such rule.
+    /// </summary>
+    public int? PatientsPerCoefficient { get; init; }
+
+    /// <summary>The most cells in a published table; 0 for a job that trains a model, which has no such limit.
+    /// </summary>
+    public long MostCells { get; init; }
+
+    /// <summary>
+    /// Whether every sum of the job must hold the same hospitals. The difference of two such sums over other hospitals
+    /// would be one hospital's share, and a fit would move to the optimum of the remaining patients.
+    /// </summary>
+    public bool IsExact { get; init; }
+}

@@ -1,0 +1,42 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>The patients of one hospital.</summary>
+public interface IHospitalData : IAsyncDisposable
+{
+    /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread.</summary>
+    /// <param name="snapshot">The rows of the job's study.</param>
+    /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
+    ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop);
+}
+
+/// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>
+public interface IJobData
+{
+    /// <summary>Says whether the hospital can answer. The hub reads the fault.</summary>
+    Readiness Check(IQuestion question);
+
+    /// <summary>Answers a <see cref="SumStep"/> without noise. The same question gives the same answer.</summary>
+    /// <param name="answer">All zeros. Receives whole numbers from 0 to <see cref="SumStep.LargestNumber"/>.</param>
+    ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop);
+
+    /// <summary>For a <see cref="SumStep"/> with noise: what each patient adds to the answer.</summary>
+    ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop);
+
+    /// <summary>Frees the job's rows and ends its program. The job can be opened again, on the same snapshot.</summary>
+    ValueTask CloseAsync() => ValueTask.CompletedTask;
+}
+
+/// <summary>Whether a hospital can answer a step.</summary>
+/// <param name="Fault">Why it cannot; null if it can.</param>
+/// <param name="Patients">Patients to train on: the weight of an update if training fails.</param>
+public sealed record Readiness(Fault? Fault, long Patients)
+{
+    /// <summary>What the hospital should check in its data, one sentence each. They go to the hospital's own log, and
+    /// contain no value of a patient.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+}

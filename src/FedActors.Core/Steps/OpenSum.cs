@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>The sum of the hospitals' answers to one step.</summary>
+/// <param name="Decoded">The weighted mean of the vectors, with its weight and its counts.</param>
+/// <param name="Code">The code of the sum.</param>
+public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
+{
+    /// <summary>For a <see cref="SumStep"/>: one total for each number of the question. Totals with noise need not be
+    /// whole or positive.</summary>
+    public ImmutableArray<double> Totals { get; init; } = [];
+}
+
+/// <summary>The finding that names the hospitals of an exact analysis, from its first sum on.</summary>
+/// <param name="Names">Sorted.</param>
+[Finding("fixed-hospitals")]
+public sealed record FixedHospitals(ImmutableArray<string> Names)
+{
+    public ImmutableArray<HospitalId> ToIds() => [.. Names.Select(name => new HospitalId(name))];
+}
+
+/// <summary>The finding that some hospitals gave no used patient. Later sums hold only the others, and a few hospitals
+/// could read each other's share. So each hospital compares their number with its policy.</summary>
+/// <param name="Hospitals">Those that gave a used patient.</param>
+/// <param name="Causes">What has removed the other hospitals, in a sentence. It names no hospital.</param>
+[Finding("remaining-hospitals")]
+public sealed record RemainingHospitals(int Hospitals, string Causes)
+{
+    /// <summary>The <c>minimum-cohort</c> of a policy that names none.</summary>
+    public const int UsualMinimum = 3;
+
+    /// <summary>The state with this finding. Each hospital then compares it with its policy.</summary>
+    /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
+    public State AddTo(State state, JobContext job) =>
+        // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
+        Check(Math.Min(job.Cohort.Minimum, UsualMinimum)) is { } tooFew
+            ? throw new FaultException(ExitCode.Refused, tooFew)
+            : state.With(this);
+
+    /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
+    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(FaultNumber.CohortBelowPolicy,
+        PeerText.Safe($"The job needs patients of at least {minimum} hospitals (minimum-cohort), but only {Hospitals} "
+            + $"gave a used patient. Their sums would reveal their own figures. {Causes}"),
+        "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");
+}

@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>The parts of a result that follow from the job and its committed rounds, whatever the analysis.</summary>
+/// <param name="quorum">For an exact job, with all its hospitals.</param>
+public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<RoundRecord> rounds)
+{
+    private const int MostNamed = 10;
+
+    private JobContext Job => run.Job;
+
+    /// <summary>The most hospitals that a round has invited. Only rounds of training count, if the job has any.
+    /// </summary>
+    /// <param name="rounds">At least one.</param>
+    public static int CountInvited(IReadOnlyList<RoundRecord> rounds)
+    {
+        var hasIterations = rounds.Any(round => round.Iteration > 0);
+        var counted = rounds.Where(round => round.Iteration > 0 || !hasIterations);
+        return counted.Max(round => round.Included.Length + round.Dropped.Length);
+    }
+
+    /// <summary>In how many of these rounds each hospital took part.</summary>
+    public static Dictionary<string, int> CountRounds(IEnumerable<RoundRecord> rounds) =>
+        rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
+
+    /// <summary>The result before an analysis adds its findings.</summary>
+    public JobResult Begin() =>
+        new(Job.ShortName, Job.Settings.Analysis, ListHospitals(rounds)) { MinimumCount = Job.MinimumCount };
+
+    /// <summary>Adds the hospitals of each step, the protection of the sums, and warnings of absent hospitals.
+    /// </summary>
+    public JobResult Complete(JobResult result)
+    {
+        if (rounds.Count == 0)
+            return result;
+
+        var invited = CountInvited(rounds);
+        var steps = rounds.GroupBy(round => round.Step).ToList();
+        result = result with
+        {
+            Steps = [.. steps.Select(step => new StepHospitals(step.Key, step.Count(), ListHospitals(step)))],
+            Privacy = DescribePrivacy(invited),
+            SecureAggregation = DescribeSecurity(invited),
+        };
+        foreach (var step in steps)
+            result = WarnOfAbsences(result, [.. step]);
+        return result;
+    }
+
+    /// <summary>Names the members that no round has invited, because they were suspended or away.</summary>
+    public JobResult WarnOfUninvited(JobResult result, ImmutableArray<HospitalId> members)
+    {
+        var dropped = rounds.SelectMany(round => round.Dropped).Select(drop => drop.Hospital);
+        var uninvited = members.Except(dropped).Select(member => $"{member}").Except(result.Hospitals).ToHashSet();
+
+        // A job that draws a share of the hospitals does not expect all of them.
+        if (uninvited.Count == 0 || quorum.Cohort.Fraction < 1)
+            return result;
+        return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these hospitals: "
+            + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
+            + "not approved it.");
+    }
+
+    private static string NameSome(HashSet<string> hospitals)
+    {
+        var names = string.Join(", ", hospitals.Order(StringComparer.Ordinal).Take(MostNamed));
+        return hospitals.Count > MostNamed ? $"{names} and {hospitals.Count - MostNamed:#,0} more" : names;
+    }
+
+    private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
+        [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];
+
+    private JobResult WarnOfAbsences(JobResult result, List<RoundRecord> step)
+    {
+        var included = CountRounds(step);
+        var absent = step.SelectMany(round => round.Dropped).Select(drop => $"{drop.Hospital}").ToHashSet();
+        var invitesAll = step[0].Iteration == 0 || quorum.Cohort.Fraction == 1;
+        if (invitesAll)
+            absent.UnionWith(result.Hospitals.Where(hospital => included.GetValueOrDefault(hospital) < step.Count));
+        if (absent.Count == 0)
+            return result;
+
+        var names = NameSome(absent);
+        var part = step.Count == 1 ? "" : "rounds of ";
+        return result.Warn(FaultNumber.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
+            + $"{names}. Those sums lack their patients. To include them, submit the job under another name.");
+    }
+
+    // A step of training may choose a narrower ring, and then says so in its review.
+    private SecureAggregationSummary DescribeSecurity(int invited)
+    {
+        var limits = quorum.ChooseThresholds(invited);
+        return new SecureAggregationSummary(
+            Enabled: true, limits.Quorum, RingBits: 64, limits.ToleratedDropouts, limits.Corrupt);
+    }
+
+    private ResultPrivacy DescribePrivacy(int invited)
+    {
+        var described = new ResultPrivacy(EnumText.Of(Job.Privacy.Mode));
+        if (run.Limits.Noise is not [var first, ..])
+            return described;
+
+        var cost = run.Price(invited);
+        var caveat = Job.Terms.EarlierJob is { } earlier
+            ? $"Epsilon does not cover the model of '{earlier}', from which this job started."
+            : "";
+        return described with
+        {
+            Epsilon = cost.Epsilon,
+            Delta = cost.Delta,
+            NoiseMultiplier = first.Multiplier,
+            SamplingRate = first.Privacy.SamplingRate,
+            Releases = first.Releases,
+            Shares = first.ChooseGrid(invited).Shares,
+            EvaluationShare = Job.Privacy.EvaluationShare,
+            Caveat = caveat,
+        };
+    }
+}

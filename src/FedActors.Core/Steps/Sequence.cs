@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>
+/// Runs analyses one after another, for example: prepare, fit, evaluate. Each part starts with the findings and weights
+/// of those before it, and counts its own sums from 0. A part may ask nothing.
+/// </summary>
+public sealed class Sequence : IAnalysis
+{
+    private readonly ImmutableArray<IAnalysis> _parts;
+
+    public Sequence(params IEnumerable<IAnalysis> parts)
+    {
+        _parts = [.. parts.SelectMany(part => part is Sequence inner ? inner._parts : [part])];
+        Limits = new Disclosure(_parts.Sum(part => part.Limits.MostRounds))
+        {
+            Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
+            Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],
+            Work = [.. _parts.SelectMany(part => part.Limits.Work)],
+            Method = _parts.Select(part => part.Limits.Method).FirstOrDefault(method => method is not null),
+            Noise = [.. _parts.SelectMany(part => part.Limits.Noise)],
+            CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
+            RunsProgram = _parts.Any(part => part.Limits.RunsProgram),
+            HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
+            ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
+            PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
+            HasArithmetic = _parts.Any(part => part.Limits.HasArithmetic),
+            MostCells = _parts.Select(part => part.Limits.MostCells).DefaultIfEmpty().Max(),
+            IsExact = _parts.Any(part => part.Limits.IsExact),
+        };
+    }
+
+    public Disclosure Limits { get; }
+
+    public IJobModel? Model => _parts.Select(part => part.Model).FirstOrDefault(model => model is not null);
+
+    public IEnumerable<Fault> FindFaults(int hospitals) => _parts.SelectMany(part => part.FindFaults(hospitals));
+
+    public State Start(State before) => Begin(part: 0, before, sumsBefore: 0);
+
+    public Step? NextStep(State state)
+    {
+        var (part, sumsBefore) = state.Find<Position>() ?? new Position(0, 0);
+        if (part == _parts.Length)
+            return null;
+        return _parts[part].NextStep(state with { Sums = state.Sums - sumsBefore });
+    }
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var (part, sumsBefore) = state.Find<Position>() ?? new Position(0, 0);
+        var ownSums = state.Sums - sumsBefore;
+        var folded = _parts[part].Fold(state with { Sums = ownSums }, sum);
+        if (_parts[part].NextStep(folded with { Sums = ownSums + 1 }) is not null)
+            return folded;
+        return Begin(part + 1, folded, state.Sums + 1);
+    }
+
+    public JobResult Finish(State state, JobResult result) =>
+        _parts.Aggregate(result, (soFar, part) => part.Finish(state, soFar));
+
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+        _parts.Aggregate(result, (soFar, part) => part.Review(state, soFar, rounds));
+
+    // Starts parts until one has a question.
+    private State Begin(int part, State state, int sumsBefore)
+    {
+        for (; part < _parts.Length; part++)
+        {
+            state = _parts[part].Start(state with { Sums = 0 });
+            if (_parts[part].NextStep(state) is not null)
+                break;
+        }
+        return part == 0 ? state : state.With(new Position(part, sumsBefore));
+    }
+
+    [Finding("position")]
+    private sealed record Position(int Part, int SumsBefore);
+}

@@ -1,0 +1,84 @@
+using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>What the hospitals compute in one round. A step is never sent: each node derives it itself.</summary>
+/// <param name="Name">One word for operators and results, such as prepare, train or evaluate.</param>
+[SuppressMessage("Naming", "CA1716", Justification = "Step is a keyword only in Visual Basic.")]
+public abstract record Step(string Name)
+{
+    /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
+    public int Iteration { get; init; }
+
+    /// <summary>For a step that improves the model: that model, with everything that earlier sums have decided.
+    /// </summary>
+    public IJobModel? Model { get; init; }
+
+    /// <summary>The step's noise and privacy cost; null in a job without noise. The hospital charges its ledger before
+    /// it lets the step answer.</summary>
+    public StepNoise? Noise { get; init; }
+
+    /// <summary>The patients at all hospitals together, for the hospitals' policies; 0 if the number is unknown.
+    /// </summary>
+    public long Patients { get; init; }
+
+    /// <summary>The most patients that one hospital counts for; null if the step caps nobody.</summary>
+    public int? WeightCap { get; init; }
+
+    /// <summary>For a step that may invite only a share of the hospitals: the weight of all hospitals together. Null if
+    /// the step invites every hospital.</summary>
+    public long? FullWeight { get; init; }
+
+    /// <summary>The code of the hospitals' vectors.</summary>
+    /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
+    public abstract FixedPointCode ChooseCode(int hospitals);
+
+    /// <summary>Why no hospital may answer this step, whatever its patients are; null if it may.</summary>
+    public virtual Fault? FindFault() => null;
+
+    /// <summary>Says whether the hospital can answer. The hub reads the fault, so it never depends on patients.
+    /// </summary>
+    public abstract ValueTask<Readiness> PrepareAsync(IJobData data);
+
+    /// <summary>Makes the hospital's vector. From here on the result is a vector, whatever the patients' values are:
+    /// an error would tell the hub something about them.</summary>
+    /// <param name="encoded">As long as the code says; overwritten.</param>
+    /// <exception cref="OperationCanceledException">The round is over.</exception>
+    public abstract ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop);
+
+    /// <summary>The parts of the vector that exceeded their range at some hospital, by name.</summary>
+    public virtual ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) => [];
+}
+
+/// <summary>What a hospital gives a step, so that the step can answer.</summary>
+/// <param name="Code">As <see cref="Step.ChooseCode"/> gives it for the invited hospitals.</param>
+/// <param name="Patients">As <see cref="Readiness.Patients"/>.</param>
+public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointCode Code, long Patients)
+{
+    /// <summary>Null in a job without noise. Otherwise the ledger has been charged.</summary>
+    public NoiseSource? Noise { get; init; }
+
+    /// <summary>Receives the progress. The hub never gets it, because it can reveal the number of patients.</summary>
+    public IProgress<StepProgress>? Progress { get; init; }
+}
+
+/// <param name="Random">The operating system's generator.</param>
+/// <param name="NominalPatients">The hospital's public number of patients.</param>
+public sealed record NoiseSource(IRandomSource Random, long NominalPatients);
+
+/// <param name="Done">Parts of the work that are done in this round.</param>
+/// <param name="Total">Parts of this round.</param>
+public readonly record struct StepProgress(int Done, int Total);
+
+/// <summary>How the answer to a step went. This stays at the hospital.</summary>
+/// <param name="HasFailed">Whether the work ended early.</param>
+/// <param name="Cause">The exception that ended it; null if numbers were not finite. Log only its type and its place:
+/// its message may contain a patient's values.</param>
+public readonly record struct StepOutcome(bool HasFailed, Exception? Cause)
+{
+    /// <summary>For the hospital's log in a job with noise: the first tensor that exceeded the range, or null.
+    /// </summary>
+    public string? TensorBeyond { get; init; }
+}

@@ -1,0 +1,176 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Text;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+
+namespace FedActors.Core.Studies;
+
+/// <summary>Reads studies and their jobs, and checks that they agree. The hub and each hospital make the same checks.
+/// Each job is read once. Thread-safe.</summary>
+public sealed class StudyReader(AnalysisFactory analyses)
+{
+    /// <summary>The most characters in all texts of a study together. One message carries them.</summary>
+    public const int LongestStudy = 1 << 20;
+
+    private const int LongestName = 40;
+    private const int MostColumns = 2000;
+    private const int MostPlanned = 100;
+
+    // Sums of decimal budgets are not exact in binary. The ledger enforces the policy's limit without this.
+    private const double Rounding = 1 + 1e-12;
+
+    private readonly ConcurrentDictionary<(Digest Study, Digest Job), StudyJob> _jobs = new();
+    private readonly ConcurrentDictionary<Digest, PlannedJobs> _planned = new();
+
+    /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
+    public static bool IsName(string name) =>
+        HospitalId.IsPlain(name) && name.Length <= LongestName && !name.Contains('.');
+
+    /// <summary>Whether all these costs together fit the study's budget.</summary>
+    public static bool CanPay(StudyPlan study, IReadOnlyCollection<PrivacyBudget> costs)
+    {
+        var budget = study.Budget.GetValueOrDefault();
+        return costs.Sum(cost => cost.Epsilon) <= budget.Epsilon * Rounding
+            && costs.Sum(cost => cost.Delta) <= budget.Delta * Rounding;
+    }
+
+    /// <summary>Reads a job, and checks that it stays within its study.</summary>
+    /// <param name="where">The job's file, for faults.</param>
+    /// <exception cref="FaultException">The job has faults. FA-8105, FA-8109: it exceeds the study.</exception>
+    public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
+    {
+        var all = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
+        return _jobs.GetOrAdd((study.Hash, all), _ => Read(study.Plan, job, where));
+    }
+
+    /// <summary>Checks a study, and returns its planned jobs.</summary>
+    /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
+    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, _ => Check(study));
+
+    private PlannedJobs Check(SignedStudy study)
+    {
+        if (FindFaults(study).ToList() is [_, ..] faults)
+            throw new FaultException(faults);
+
+        var plan = study.Plan;
+        if (plan.Jobs.CountBy(job => job.Terms.Name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
+            throw new FaultException(new Fault(FaultNumber.DuplicateName,
+                $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
+                "Give each job its own name."));
+
+        var jobs = ReadEach(study);
+        if (!CanPay(plan, [.. jobs.Known.Select(job => job.Cost)]))
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyBudgetSpent,
+                $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
+                "Raise epsilon or delta of the study, or lower those of the jobs."));
+        return jobs;
+    }
+
+    private PlannedJobs ReadEach(SignedStudy study)
+    {
+        var known = ImmutableArray.CreateBuilder<StudyJob>();
+        var unknown = ImmutableArray.CreateBuilder<UnknownJob>();
+        foreach (var (index, job) in study.Plan.Jobs.Index())
+        {
+            try
+            {
+                known.Add(ReadJob(study, job, $"study.jobs, job {index + 1}"));
+            }
+            catch (FaultException e) when (e.Faults[0].Number is FaultNumber.UnknownAnalysis or FaultNumber.UnknownKey)
+            {
+                unknown.Add(new UnknownJob(job.Terms.Name, e.Faults[0]));
+            }
+        }
+        return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
+    }
+
+    private static IEnumerable<Fault> FindFaults(SignedStudy study)
+    {
+        var plan = study.Plan;
+        if (!IsName(plan.Name))
+            yield return OutOfRange("name", $"Use 1 to {LongestName} letters, digits, '-' or '_'.");
+        foreach (var (key, text) in ((string, string)[])[("purpose", plan.Purpose), ("dataset", plan.Dataset)])
+        {
+            if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
+                yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
+        }
+        if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
+            yield return OutOfRange(
+                "people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
+        if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
+            yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
+        if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
+            yield return OutOfRange(
+                "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
+        if (plan.Columns.Any(column => column.Length > NamePattern.Longest))
+            yield return OutOfRange("columns", $"A name has at most {NamePattern.Longest} characters.");
+        if (plan.Jobs.Length > MostPlanned)
+            yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
+        if (plan.Length > LongestStudy)
+            yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
+        if (plan.Budget is { } budget
+            && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
+            yield return OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1.");
+    }
+
+    private static Fault OutOfRange(string key, string fix) =>
+        new(FaultNumber.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
+
+    private StudyJob Read(StudyPlan study, CompiledJob compiled, string where)
+    {
+        if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
+            throw Exceed("The job was not made for this study.", where, "name");
+
+        var run = Open(compiled, where);
+        var dataset = run.Job.Settings.Dataset;
+        if (dataset != study.Dataset)
+            throw Exceed(
+                $"The job reads the dataset '{dataset}', but its study has '{study.Dataset}'.", where, "dataset");
+        if (run.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
+            throw Exceed(
+                $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
+        if (run.Job.HasNoise && study.Budget is null)
+            throw Exceed("The job has noise, but its study has no privacy budget.", where, "privacy");
+        return new StudyJob(run, run.Price());
+    }
+
+    private AnalysisRun Open(CompiledJob job, string where)
+    {
+        try
+        {
+            return AnalysisRun.Open(job, analyses);
+        }
+        catch (FaultException e)
+        {
+            var placed = e.Faults.Select(fault => fault with { Where = $"{where}: {fault.Where}" });
+            throw new FaultException(e.ExitCode, placed);
+        }
+        // A stranger wrote the settings. They can cause any exception, and must not stop the node's other jobs.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+                $"The job's settings do not fit together: {UnexpectedError.Locate(e)}.", where,
+                "Submit the job with the version of FedActors that this node has."));
+        }
+    }
+
+    private static FaultException Exceed(string what, string where, string key) => new(ExitCode.Refused, new Fault(
+        FaultNumber.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
+        "Change the job, or propose a wider study under another name."));
+}
+
+/// <summary>The jobs that a study has planned.</summary>
+/// <param name="Unknown">Those with an analysis or a setting that this node does not know. A hospital declines them,
+/// and serves the others.</param>
+public sealed record PlannedJobs(ImmutableArray<StudyJob> Known, ImmutableArray<UnknownJob> Unknown)
+{
+    /// <summary>Whether exactly this job is among the known ones. How long the hub waits does not matter.</summary>
+    public bool Contains(StudyJob job) => Known.Any(planned => planned.Run.Hash == job.Run.Hash);
+}
+
+/// <param name="Name">The name in the job file.</param>
+public sealed record UnknownJob(string Name, Fault Why);

@@ -1,0 +1,61 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+
+namespace FedActors.Data;
+
+/// <summary>A hospital's datasets and trainers.</summary>
+/// <param name="Datasets">What a check of each dataset has found.</param>
+public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDataset> Datasets)
+{
+    /// <summary>The training patients of the largest dataset; 0 if no dataset can be used.</summary>
+    public int Trained => Datasets.Select(dataset => dataset.Trained).DefaultIfEmpty().Max();
+
+    /// <summary>What the hospital should know of its data, one sentence each. No sentence contains a patient's
+    /// value.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>Whether start weights with this SHA-256 came with one of the hospital's own programs. Each call reads
+    /// the files again.</summary>
+    public Func<Digest, bool> HasStart { get; init; } = _ => false;
+}
+
+/// <param name="Trained">Patients to train on.</param>
+/// <param name="HeldOut">Patients to evaluate on.</param>
+/// <param name="Faults">Why the dataset gives no snapshot now; empty if it gives one.</param>
+public sealed record CheckedDataset(string Name, int Trained, int HeldOut, ImmutableArray<Fault> Faults);
+
+/// <summary>What the program of a node adds to the federation, which itself only adds vectors.</summary>
+/// <param name="Open">Opens a hospital's patients.</param>
+/// <param name="Analyses">Builds the analysis of a job.</param>
+/// <param name="VersionOf">The SHA-256 that identifies the files of a hospital's own program.</param>
+public sealed record TrainerKind(TrainerFactory Open, AnalysisFactory Analyses, Func<TrainerProgram, Digest> VersionOf);
+
+/// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>
+/// <param name="programs">The hospital's own programs, which train what the job asks them for.</param>
+/// <param name="holdoutKey">Decides which patients are held out.</param>
+/// <param name="snapshots">The folder of the studies' snapshots.</param>
+public delegate LoadedTrainer TrainerFactory(
+    ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] holdoutKey, SnapshotFolder snapshots);
+
+/// <param name="Flush">Makes the name of a new file survive a power cut.</param>
+public sealed record SnapshotFolder(string Path, Action<string> Flush);
+
+/// <param name="Folder">Where the programs work, below the node's data folder.</param>
+/// <param name="Log">Receives log messages about the programs.</param>
+public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string Folder, Action<string> Log)
+{
+    /// <summary>Returns the programs as the node file describes them now. Throws a <see cref="FaultException"/> if the
+    /// file has faults.</summary>
+    public Func<ImmutableArray<TrainerProgram>> ReadAgain { get; init; } = () => All;
+
+    /// <summary>How many processes of programs may live at the same time. The caller must not let more jobs compute
+    /// with a program at once.</summary>
+    public int ProgramsAtOnce { get; init; } = 1;
+
+    /// <summary>Turns a reading of the clock into a time that has certainly come. Lasting folders are deleted by that
+    /// time. See <see cref="Hospital.ClockRecord"/>.</summary>
+    public Func<DateTimeOffset, DateTimeOffset> ConfirmTime { get; init; } = now => now;
+}

@@ -1,0 +1,141 @@
+using System.Collections.Immutable;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>A hospital's own patients, key and rules. They never leave the hospital.</summary>
+/// <param name="Hospital">The hospital's name.</param>
+/// <param name="Data">The patients. Nothing else reads them.</param>
+/// <param name="Security">The signing key and the rules for secure sums.</param>
+/// <param name="Analyses">Builds the analysis of a job. The hospital answers only the questions that follow from it.
+/// </param>
+public sealed record HospitalSite(
+    HospitalId Hospital, IHospitalData Data, SiteSecurity Security, AnalysisFactory Analyses)
+{
+    /// <summary>Takes each vector instead of the masks. Only a simulation can set it, because no message carries such a
+    /// vector. The hospital then neither folds sums nor signs results.</summary>
+    public IUnmaskedSums? Unmasked { get; init; }
+
+    /// <summary>
+    /// The data officer's rules and the privacy ledger. Null if the hospital takes part in no job with noise.
+    /// </summary>
+    public SitePrivacy? Privacy { get; init; }
+
+    /// <summary>Reads the rules as they are now. It returns the same object until they change. Null if they never
+    /// change.</summary>
+    public Func<SitePrivacy>? ReadPrivacy { get; init; }
+
+    /// <summary>What the data officer has approved. Null only in a simulation that leaves out
+    /// signatures.</summary>
+    public SiteStudies? Studies { get; init; }
+
+    /// <summary>Whether jobs may start from the weights with this SHA-256. It may read large files.</summary>
+    public Func<Digest, bool> AllowsStart { get; init; } = _ => false;
+
+    /// <summary>
+    /// This site with the current list of members. Call this before a new attempt at a round, never during one.
+    /// </summary>
+    public HospitalSite Renewed()
+    {
+        if (Security.Newest?.Invoke() is not { } roster || ReferenceEquals(roster, Security.Roster))
+            return this;
+        return this with { Security = Security with { Roster = roster } };
+    }
+
+    /// <summary>This site under changed rules.</summary>
+    public HospitalSite With(SitePrivacy privacy)
+    {
+        var masking = Security.Policy with { WithoutNoise = privacy.Policy.WithoutNoise };
+        return this with { Privacy = privacy, Security = Security with { Policy = masking } };
+    }
+
+    /// <summary>What <see cref="StudyJudge"/> must know, under the rules that this site has.</summary>
+    public SiteFacts Describe(DateTimeOffset now)
+    {
+        var security = Renewed().Security;
+        var facts = new SiteFacts(Hospital, security.Roster, security.Policy.WithoutNoise, now) { Limits = Updates };
+        return Privacy is null ? facts : facts with
+        {
+            Limits = Privacy.Policy.Updates,
+            PolicyFault = Privacy.PolicyFault,
+            Population = Privacy.Ledger is { Ledger: var ledger } ? Population.Identify(ledger) : null,
+            LedgerReconciledAt = Privacy.Ledger?.Ledger.ReconciledAt ?? -1,
+            MostPatients = HospitalPolicy.MostPatientsPerNominal * Privacy.Policy.NominalPatients,
+        };
+    }
+
+    /// <summary>As <see cref="Describe"/>, but reads the policy and the clock. Only for the agent's workers.</summary>
+    public SiteFacts GatherFacts()
+    {
+        var current = ReadPrivacy is null ? this : With(ReadPrivacy());
+        return current.Describe(Studies!.Clock.GetUtcNow());
+    }
+
+    /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
+    public IReleaseRecord? Releases { get; init; }
+
+    /// <summary>Gets the name of a job and its <c>result.json</c>, unless the hospital disputes it. It never throws.
+    /// </summary>
+    public Action<string, ImmutableArray<byte>> KeepResult { get; init; } = (_, _) => { };
+
+    /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
+    public int ProgramsAtOnce { get; init; } = 1;
+
+    /// <summary>The limits on a job's updates, for a hospital without a policy. Null sets no limit.</summary>
+    public UpdateLimits? Updates { get; init; }
+}
+
+/// <summary>A hospital's rules and ledger for jobs with differential privacy.</summary>
+/// <param name="Policy">The data officer's rules.</param>
+/// <param name="Ledger">The record of the spent privacy budget. Null if the file could not be opened.</param>
+/// <param name="Unavailable">Why the ledger could not be opened. The hospital then declines every job with noise for
+/// this reason.</param>
+/// <param name="Random">The source of noise and samples: the operating system's generator.</param>
+/// <param name="Clock">The clock for the ledger's records.</param>
+/// <param name="PatientId">The column that tells which rows belong to one patient. Null if each row is a
+/// patient.</param>
+public sealed record SitePrivacy(
+    HospitalPolicy Policy, IStoredLedger? Ledger, PrivacyRefusal? Unavailable, IRandomSource Random,
+    TimeProvider Clock, string? PatientId = null)
+{
+    /// <summary>Why the policy file cannot be used now; null if it can. The hospital then releases nothing, and
+    /// <see cref="Policy"/> is the last sound one.</summary>
+    public Fault? PolicyFault { get; init; }
+
+    /// <summary>The parts that a round with noise needs. Null without a ledger.</summary>
+    public RoundPrivacy? ForRound(SitePublicKey ownKey)
+    {
+        if (Ledger is null)
+            return null;
+        return new RoundPrivacy(Ledger, Policy.Lifetime, new NoiseSource(Random, Policy.NominalPatients), Clock, ownKey);
+    }
+}
+
+/// <summary>Adds the vectors of simulated hospitals as they are. Thread-safe.</summary>
+public interface IUnmaskedSums
+{
+    /// <summary>Adds one hospital's vector to the sum of an attempt.</summary>
+    void Add(RoundId attempt, HospitalId hospital, int wordBits, ReadOnlySpan<byte> vector);
+}
+
+/// <summary>A hospital's settings for secure sums.</summary>
+/// <param name="Key">The hospital's signing key.</param>
+/// <param name="Roster">The members that the hospital trusts.</param>
+/// <param name="Policy">The hospital's conditions for every round.</param>
+/// <param name="Random">The source of keys, seeds and shares.</param>
+/// <param name="Spool">Keeps masked vectors until the hub confirms them.</param>
+/// <param name="Agreements">Only for simulated hospitals: shares their key agreements.</param>
+public sealed record SiteSecurity(
+    SiteKey Key, Roster Roster, MaskingPolicy Policy, IRandomSource Random, ISpool Spool,
+    SharedAgreements? Agreements = null)
+{
+    /// <summary>Returns the current roster. Null if the members never change.</summary>
+    public Func<Roster>? Newest { get; init; }
+}

@@ -1,0 +1,18 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>A hospital's durable list of everything that left it. Thread-safe. Each call may wait for the disk.
+/// </summary>
+public interface IReleaseRecord
+{
+    /// <summary>Checks that an entry could be added now.</summary>
+    /// <exception cref="FaultException">The record cannot be opened, or its end is damaged.</exception>
+    void Check();
+
+    /// <summary>Adds an entry, and returns when it is on the disk.</summary>
+    /// <returns>The entry's link. It depends on all entries so far, and reveals nothing about them.</returns>
+    /// <exception cref="FaultException">The entry was not written. What it describes must not happen.</exception>
+    Digest Append(ReleaseEntry entry);
+}

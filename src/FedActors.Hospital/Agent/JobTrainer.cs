@@ -1,0 +1,305 @@
+using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>
+/// Opens a hospital's patients for one job, and answers each <see cref="Step"/>. This class reads data and
+/// charges the ledger, so its host gives it a thread of its own, and one task at a time.
+/// </summary>
+/// <param name="log">Writes a line to the hospital's own log.</param>
+public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
+{
+    /// <summary>Machine → trainer. Answered by a <see cref="Result"/>. An offer that only asks gets all
+    /// checks, but no update and no charge.</summary>
+    /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
+    public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop)
+    {
+        /// <inheritdoc cref="Request.Permit"/>
+        public Permit? Permit { get; init; }
+    }
+
+    /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
+    public sealed record Close;
+
+    /// <summary>Trainer → machine. How training for a round ended.</summary>
+    public abstract record Result(RoundProtocol.RoundOffered Offer);
+
+    /// <summary>
+    /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the only answer. So a
+    /// problem with their values shows only in the masked sum.
+    /// </summary>
+    public sealed record Trained(RoundProtocol.RoundOffered Offer, byte[] Update) : Result(Offer);
+
+    /// <summary>Data, program and ledger allow the round that the offer asks about.</summary>
+    public sealed record Ready(RoundProtocol.RoundOffered Offer) : Result(Offer);
+
+    /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
+    public sealed record Refused(RoundProtocol.RoundOffered Offer, PrivacyRefusal Reason) : Result(Offer);
+
+    /// <summary>The job has lost its approval while it waited. Nothing was computed.</summary>
+    public sealed record Unapproved(RoundProtocol.RoundOffered Offer, StudyProtocol.Answer Answer) : Result(Offer);
+
+    /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
+    public sealed record Unfit(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
+
+    /// <summary>The release record takes no entry. No update may leave.</summary>
+    public sealed record NotRecorded(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
+
+    /// <summary>The round ended before the training finished.</summary>
+    public sealed record Cancelled(RoundProtocol.RoundOffered Offer) : Result(Offer);
+
+    /// <summary>An unexpected exception before any patient was read.</summary>
+    /// <param name="Reason">Kind and place of the exception.</param>
+    public sealed record Failed(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
+
+    private readonly HashSet<string> _notes = [];                               // logged for the open job
+    private OpenJob? _job;
+
+    /// <summary>Whether the log gets a line for each charge.</summary>
+    public bool IsVerbose { get; init; }
+
+    /// <summary>Returns the receiver of a round's progress; null if there is none.</summary>
+    public Func<RoundId, IProgress<StepProgress>?> Watch { get; init; } = _ => null;
+
+    /// <summary>Checks the round, charges the ledger, makes the update and records it.</summary>
+    public async ValueTask<Result> RunAsync(Train task)
+    {
+        if (task.Stop.IsCancellationRequested)
+            return new Cancelled(task.Offer);
+        var readiness = await PrepareAsync(task);
+        if (readiness.Fault is { } fault)
+        {
+            await CloseAsync();
+            return new Unfit(task.Offer, fault);
+        }
+        // A round that cannot be recorded must cost no privacy budget.
+        if (TryRecord(releases => releases.Check()) is { } unusable)
+            return new NotRecorded(task.Offer, unusable);
+        RoundPrivacy? privacy = null;
+        if (task.Round.Step.Noise is not null)
+        {
+            var rules = ReadPrivacy();
+            privacy = rules?.ForRound(site.Security.Key.Public);
+            if (privacy is null)
+                return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
+            if (task.Permit is not null)
+                privacy = privacy with { JobDelta = task.Round.Run.Job.Privacy.Delta };
+        }
+        if (task.Offer.AsksOnly)
+            return CheckLedger(task, privacy);
+        if (BeginJob(task) is { } objection)
+            return new Unapproved(task.Offer, objection);
+        if (privacy is not null && Charge(task, privacy) is { } refusal)
+            return new Refused(task.Offer, refusal);
+        return await AnswerAsync(task, readiness, privacy?.Noise);
+    }
+
+    /// <summary>Frees the job's patients. The next task opens them again.</summary>
+    public ValueTask CloseAsync()
+    {
+        var open = _job;
+        _job = null;
+        return open?.Data.CloseAsync() ?? ValueTask.CompletedTask;
+    }
+
+    // The policy may have changed while the task waited.
+    private SitePrivacy? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
+
+    // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the objection, if any.
+    private StudyProtocol.Answer? BeginJob(Train task)
+    {
+        if (site.Studies is not { } studies)
+            return null;
+        // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
+        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Offer.Job.Hash)
+            return null;
+        StudyProtocol.Answer? answer = null;
+        try
+        {
+            studies.Book.Write(book =>
+            {
+                var judge = new StudyJudge(studies.Reader, book, site.GatherFacts());
+                answer = judge.Judge(task.Offer);
+                if (answer.Verdict != Verdict.Approved || book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
+                    return null;
+                // If the officer has just renewed the snapshot, this ends the job.
+                return judge.Begin(job, task.Offer.Job.Hash) with { Snapshot = task.Permit!.Snapshot };
+            });
+            return answer!.Verdict == Verdict.Approved ? null : answer;
+        }
+        catch (FaultException e)
+        {
+            Log(Severity.Error, "{Fault}", e.Faults[0]);
+            return new(default, Verdict.Pending, "This hospital cannot write its book of studies.", e.Faults[0].Number);
+        }
+    }
+
+    private Result CheckLedger(Train task, RoundPrivacy? privacy)
+    {
+        var refusal = privacy?.Compare(task.Offer, site.Hospital)
+            ?? privacy?.Try(task.Round.Price(task.Offer.Id));
+        return refusal is null ? new Ready(task.Offer) : new Refused(task.Offer, refusal);
+    }
+
+    // A refusal is not remembered: the hospital may have corrected its data before the next attempt.
+    private async ValueTask<Readiness> PrepareAsync(Train task)
+    {
+        try
+        {
+            var snapshot = task.Permit?.Snapshot ?? default;
+            if (_job?.Hash != task.Offer.Job.Hash || _job.Snapshot != snapshot)
+            {
+                await CloseAsync();
+                _notes.Clear();
+                var data = await site.Data.OpenAsync(task.Round.Run, snapshot, default);
+                _job = new OpenJob(task.Offer.Job.Hash, snapshot, data);
+            }
+
+            var readiness = await PrepareStepAsync(_job, task.Round.Step);
+            foreach (var note in readiness.Notes.Where(_notes.Add))
+                Log(Severity.Warning, "{Hospital} should check its data: {Note}", site.Hospital, note);
+            return readiness;
+        }
+        catch (FaultException e)
+        {
+            return new Readiness(e.Faults[0], 1);
+        }
+    }
+
+    // All rounds of a training share one preparation. Data that are prepared for another model could reveal more.
+    private async ValueTask<Readiness> PrepareStepAsync(OpenJob job, Step step)
+    {
+        var model = step.Model?.Description;
+        if (model is not null && model == job.Model)
+            return job.Readiness!;
+
+        var readiness = await step.PrepareAsync(job.Data);
+        _job = job with { Model = model, Readiness = readiness };
+        return readiness;
+    }
+
+    // Each new attempt at a round is charged again.
+    private PrivacyRefusal? Charge(Train task, RoundPrivacy privacy)
+    {
+        if (privacy.Compare(task.Offer, site.Hospital) is { } disputed)
+            return disputed;
+
+        var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
+        if (decision is LedgerDecision.Refused refused)
+            return refused.Reason;
+        if (IsVerbose)
+            LogCharge(task.Offer, ((LedgerDecision.Accepted)decision).Next);
+        return null;
+    }
+
+    private async ValueTask<Result> AnswerAsync(Train task, Readiness readiness, NoiseSource? noise)
+    {
+        var id = task.Offer.Id;
+        var code = task.Round.Code;
+        var input = new StepInput(site.Hospital, _job!.Data, code, readiness.Patients)
+        {
+            Noise = noise,
+            Progress = Watch(id),
+        };
+
+        UpdateBuffers.Settle(task.Round.State.Weights.Bytes);                   // the last round's model and sum
+        var update = UpdateBuffers.Rent(code.Bytes);
+        try
+        {
+            var outcome = await task.Round.Step.AnswerAsync(input, update, task.Stop);
+            if (outcome.HasFailed)
+                LogFailure(id, outcome.Cause);
+            if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
+                LogShortened(id, tensor);
+        }
+        catch (OperationCanceledException)
+        {
+            UpdateBuffers.Return(update);
+            return new Cancelled(task.Offer);
+        }
+        return Release(task, update);
+    }
+
+    // Every update passes here before it leaves the hospital. So the release record misses none.
+    private Result Release(Train task, byte[] update)
+    {
+        var fault = TryRecord(
+            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, update.Length)));
+        if (fault is not null)
+        {
+            UpdateBuffers.Return(update);
+            return new NotRecorded(task.Offer, fault);
+        }
+        UpdateBuffers.Settle(update.Length);
+        if (site.Unmasked is not { } sums)
+            return new Trained(task.Offer, update);
+
+        sums.Add(task.Offer.Id, site.Hospital, task.Round.Code.RingBits, update);
+        UpdateBuffers.Return(update);
+        return new Trained(task.Offer, Update: []);
+    }
+
+    private Fault? TryRecord(Action<IReleaseRecord> use)
+    {
+        try
+        {
+            if (site.Releases is { } releases)
+                use(releases);
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
+    }
+
+    private void Log(Severity severity, string template, params ImmutableArray<object?> values) =>
+        log(new Effect.Log(severity, template, values));
+
+    // Divergence is logged only at level Info. In a simulation, a thousand hospitals may diverge in every round, and
+    // the simulation reports this itself.
+    private void LogFailure(RoundId id, Exception? cause)
+    {
+        // The fault itself can quote a value of a patient.
+        if (cause is FaultException known)
+            Log(Severity.Error, "{Number}: the training of {Hospital} for {RoundId} failed",
+                known.Faults[0].Code, site.Hospital, id);
+        else if (cause is not null)
+            Log(Severity.Error, "{Number}: an exception ended the training of {Hospital} for {RoundId}: {Place}",
+                FaultNumber.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
+        else if (IsVerbose)
+            Log(Severity.Info,
+                "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
+                FaultNumber.NotFinite.Code(), site.Hospital, id);
+    }
+
+    private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
+        "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
+            + "job.secure-aggregation.range. The job has noise, so the hub does not get this warning",
+        FaultNumber.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
+
+    private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
+    {
+        var limit = ReadPrivacy()!.Policy.Lifetime;
+        var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);
+        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this "
+            + "job are left. All jobs together have spent epsilon {Spent} of {Limit}",
+            site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
+            NumberText.Of(limit.Epsilon, 4));
+    }
+
+    /// <param name="Model">Describes the model that the data are prepared for; null if there is none.</param>
+    /// <param name="Readiness">What that preparation has found.</param>
+    private sealed record OpenJob(
+        Digest Hash, Digest Snapshot, IJobData Data, string? Model = null, Readiness? Readiness = null);
+}

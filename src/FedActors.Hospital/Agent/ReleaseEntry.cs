@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>What an entry of the release record is about.</summary>
+public enum ReleaseKind
+{
+    /// <summary>A vector that the hospital computed from its patients.</summary>
+    Vector = 1,
+
+    /// <summary>The hospital's signature of a job's result.</summary>
+    Signature = 2,
+
+    /// <summary>The hospital deleted a snapshot.</summary>
+    Deletion = 3,
+
+    /// <summary>The record comes from a backup, so entries may be missing before this one.</summary>
+    Gap = 4,
+}
+
+/// <summary>One entry of a hospital's release record. It holds no value of a patient. A part that does not apply is
+/// null.</summary>
+/// <param name="Person">Who signed the job, who deleted the snapshot, or who restored the node.</param>
+/// <param name="Job">The job's name within its study. Empty for a deletion.</param>
+/// <param name="Snapshot">The SHA-256 of the study's rows.</param>
+public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study, string Job, string Snapshot)
+{
+    private const int EpsilonDigits = 4;
+
+    public int? Round { get; init; }
+
+    public int? Attempt { get; init; }
+
+    /// <summary>The columns that the job reads.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
+    /// <inheritdoc cref="Core.Steps.Step.Name"/>
+    public string? Step { get; init; }
+
+    /// <summary>The job's privacy mode; <c>off</c> without noise.</summary>
+    public string? Noise { get; init; }
+
+    /// <summary>The length of the vector.</summary>
+    public long? Bytes { get; init; }
+
+    /// <summary>The other hospitals that the hub invited to the sum.</summary>
+    public ImmutableArray<string> Partners { get; init; } = [];
+
+    /// <summary>The bound for all vectors of the job together, rounded up. Null without noise.</summary>
+    public double? Epsilon { get; init; }
+
+    /// <summary>The delta of that bound.</summary>
+    public double? Delta { get; init; }
+
+    /// <summary>Why a snapshot was deleted, or what a signature says.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>The entry for the vector that answers a task.</summary>
+    public static ReleaseEntry DescribeVector(HospitalId hospital, JobTrainer.Train task, long bytes)
+    {
+        var offer = task.Offer;
+        var run = task.Round.Run;
+        var entry = Begin(ReleaseKind.Vector, offer.Id.Job, task.Permit) with
+        {
+            Round = offer.Id.Round,
+            Attempt = offer.Id.Attempt,
+            Columns = run.Limits.Columns,
+            Step = task.Round.Step.Name,
+            Noise = EnumText.Of(run.Job.Privacy.Mode),
+            Bytes = bytes,
+            Partners = [.. offer.Cohort.Where(other => other != hospital).Select(other => $"{other}")],
+        };
+        if (!run.Job.HasNoise)
+            return entry;
+        var cost = run.Price(offer.Cohort.Length);
+        var epsilon = double.Parse(NumberText.Above(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
+        return entry with { Epsilon = epsilon, Delta = cost.Delta };
+    }
+
+    /// <summary>The entry for the hospital's signature of a result.</summary>
+    /// <param name="job">As <see cref="RoundId.Job"/>.</param>
+    /// <param name="statement">What the signature says, in words.</param>
+    public static ReleaseEntry DescribeSignature(string job, Permit permit, string statement) =>
+        Begin(ReleaseKind.Signature, job, permit) with { Note = statement };
+
+    /// <summary>The entry for a deleted snapshot.</summary>
+    /// <param name="officer">Empty if the node deleted the snapshot by itself.</param>
+    public static ReleaseEntry DescribeDeletion(string study, Digest snapshot, string reason, string officer) =>
+        new(ReleaseKind.Deletion, officer, study, Job: "", $"{snapshot}") { Note = reason };
+
+    /// <summary>The entry that follows those of a backup.</summary>
+    public static ReleaseEntry DescribeGap(DateTimeOffset backupAt, string person) =>
+        new(ReleaseKind.Gap, person, Study: "", Job: "", Snapshot: "")
+        {
+            Note = string.Create(CultureInfo.InvariantCulture,
+                $"The node was restored from its backup of {backupAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. ")
+                + "What left the hospital after that backup is missing in this record.",
+        };
+
+    // The hub's name of a job begins with the name of its study.
+    private static ReleaseEntry Begin(ReleaseKind kind, string job, Permit? permit)
+    {
+        if (permit is null)
+            return new ReleaseEntry(kind, Person: "", Study: "", job, Snapshot: "");
+        var study = permit.Study.Plan.Name;
+        if (job.StartsWith($"{study}.", StringComparison.Ordinal))
+            job = job[(study.Length + 1)..];
+        return new ReleaseEntry(kind, permit.Job.Author, study, job, $"{permit.Snapshot}");
+    }
+}

@@ -1,0 +1,175 @@
+using System.Collections.Immutable;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Machines;
+using FedActors.Core.Studies;
+using static FedActors.Core.Studies.StudyProtocol;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>
+/// Answers the <see cref="StudyProtocol"/> at a hospital. It keeps a study or a job only if a researcher has signed it.
+/// It writes to the disk, so its host gives it a thread of its own, and one question at a time.
+/// </summary>
+/// <param name="log">Writes a line to the hospital's own log.</param>
+public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
+{
+    /// <summary>The most characters that one person can store in studies that were never approved, with their jobs. A
+    /// stolen key must not fill the disk.</summary>
+    public const int MostUnapproved = 16 << 20;
+
+    // Each request counts as at least this many characters, because it takes a file.
+    private const int LeastSize = 16 << 10;
+
+    /// <summary>The most jobs of one study.</summary>
+    public const int MostJobs = 1000;
+
+    // A hub that invents requests must not fill the memory or the log.
+    private const int MostLogged = 1000;
+
+    private readonly SiteStudies _studies = site.Studies!;
+    private readonly HashSet<(Digest Request, FaultNumber? Number)> _logged = [];
+
+    /// <summary>The reply to a question; null if it needs none.</summary>
+    public IWireMessage? Receive(StudyProtocol.IQuestion question) => question switch
+    {
+        AnswersWanted wanted => new Answered(site.Hospital, wanted.Number, [.. Judge(wanted.Requests)]),
+        StudyRelayed { Study: var study } => Keep(study.Hash, book => AdmitStudy(book, study)),
+        JobRelayed { Job: var job } => Keep(job.Hash, book => AdmitJob(book, job)),
+        DatasetsWanted => new DatasetsListed(site.Hospital, _studies.ListDatasets()),
+        _ => null,
+    };
+
+    // Two jobs can each fit the rest of a budget or an allowance. All hospitals keep it for the earlier one. Otherwise
+    // each job could get it at some hospitals, and neither would run.
+    private IEnumerable<Answer> Judge(ImmutableArray<Digest> requests)
+    {
+        var facts = site.GatherFacts();
+        var book = _studies.Book.Read();
+        var judge = new StudyJudge(_studies.Reader, book, facts);
+        var ifAllBegin = book;
+        foreach (var request in requests.Distinct())
+        {
+            var answer = judge.Judge(request);
+            if (answer.Verdict == Verdict.Approved && book.FindJob(request) is { Begun: null } job)
+            {
+                if (new StudyJudge(_studies.Reader, ifAllBegin, facts).Judge(request).Verdict == Verdict.Approved)
+                    ifAllBegin = ifAllBegin.Apply(judge.Begin(job, plan: default));
+                else
+                    answer = new Answer(request, Verdict.Pending,
+                        "The rest of the study's budget or allowance is kept for an earlier job.",
+                        FaultNumber.ApprovalPending);
+            }
+            TellOfficer(book, answer);
+            yield return answer;
+        }
+    }
+
+    private void TellOfficer(StudyBook book, Answer answer)
+    {
+        if (answer.Verdict == Verdict.Pending && book.FindStudy(answer.Request) is { WasApproved: true } waiting
+            && IsNews(answer))
+            log(new Effect.Log(Severity.Warning, "Study {Study} waits: {Reason}", [waiting.Plan.Name, answer]));
+        if (answer.Verdict != Verdict.Pending || book.FindJob(answer.Request) is not { } job || !IsNews(answer))
+            return;
+        var study = book.GetStudy(job).Plan.Name;
+        log(new Effect.Log(Severity.Warning, "Job {Job} of {Person} waits: {Reason} Run 'fedactors study show {Study} "
+            + "--config NODE.conf'", [job.Name, job.Signed.Author, answer, study]));
+    }
+
+    private bool IsNews(Answer answer) => _logged.Count < MostLogged && _logged.Add((answer.Request, answer.Number));
+
+    private Answered? Keep(Digest request, Func<StudyBook, StudyEvent?> admit)
+    {
+        try
+        {
+            // Reading a long text is slow, and a withdrawal must not wait for it.
+            // The reader remembers what it has read.
+            if (admit(_studies.Book.Read()) is null)
+                return null;
+            StudyEvent? written = null;
+            _studies.Book.Write(book => written = admit(book));
+            if (written is StudyEvent.StudyReceived { Study: var study })
+                log(new Effect.Log(Severity.Warning, "Study {Study} of {Person} waits for the data officer. Run "
+                    + "'fedactors study show {Again} --config NODE.conf'",
+                        [study.Plan.Name, study.Author, study.Plan.Name]));
+            return null;
+        }
+        catch (FaultException e)
+        {
+            var answer = Explain(request, e.Faults[0]);
+            if (IsNews(answer))
+                log(new Effect.Log(Severity.Warning, "A request from the hub is not kept: {Fault}",
+                    [PeerText.Safe($"{e.Faults[0]}")]));
+            return new Answered(site.Hospital, Number: 0, [answer]);
+        }
+    }
+
+    private static Answer Explain(Digest request, Fault fault) => fault.Number switch
+    {
+        // The fault itself names a path at the hospital.
+        FaultNumber.StudyBookUnusable =>
+            new Answer(request, Verdict.Pending, "This hospital cannot write its book of studies.", fault.Number),
+        // A new members file may be on its way.
+        FaultNumber.SignerUnknown or FaultNumber.ApprovalPending =>
+            new Answer(request, Verdict.Pending, fault.What, fault.Number),
+        _ => new Answer(request, Verdict.Refused, $"{fault.What} {fault.Fix}", fault.Number),
+    };
+
+    private StudyEvent.StudyReceived? AdmitStudy(StudyBook book, SignedStudy study)
+    {
+        var facts = site.GatherFacts();
+        if (book.FindStudy(study.Hash) is not null)
+            return null;
+        if (!study.IsGenuine(facts.Roster))
+            throw DoubtSignature();
+        if (!study.Plan.Hospitals.Contains(site.Hospital))
+            throw Refuse(FaultNumber.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
+        if (book.FindStudy(study.Plan.Name) is not null)
+            throw Refuse(FaultNumber.StudyNameTaken, "This hospital knows another study with this name.",
+                "Propose the study under another name.");
+        RequireRoom(book, study.Author);
+        // Reading costs the most, so it comes last.
+        _studies.Reader.ReadPlanned(study);
+        return new StudyEvent.StudyReceived(facts.Now, study) { Keys = MemberKey.List(study.Plan, facts.Roster) };
+    }
+
+    private StudyEvent.JobReceived? AdmitJob(StudyBook book, SignedJob job)
+    {
+        var facts = site.GatherFacts();
+        var known = book.FindJob(job.Hash);
+        // The answer about the study tells the hub enough.
+        if (book.FindStudy(job.Study) is not { } study || known?.Signed.IsGenuine(facts.Roster) == true)
+            return null;
+        if (!job.IsGenuine(facts.Roster))
+            throw DoubtSignature();
+        if (!study.Plan.People.Contains(job.Author))
+            throw Refuse(FaultNumber.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
+        var name = _studies.Reader.ReadJob(study.Signed, job.Job, "job").Job.Name;
+        if (known is null && book.FindJob(name) is not null)
+            throw Refuse(FaultNumber.JobRunsOnce, "This hospital knows another job with this name.",
+                "Give the job another name.");
+        if (!study.WasApproved)
+            RequireRoom(book, study.Signed.Author);
+        if (known is null && study.Jobs.Count >= MostJobs)
+            throw Refuse(FaultNumber.JobBeyondStudy, $"The study has {MostJobs} jobs already.", "Propose a new study.");
+        return new StudyEvent.JobReceived(facts.Now, name, job);
+    }
+
+    private static void RequireRoom(StudyBook book, string author)
+    {
+        var unapproved = book.Studies.Where(study => study.Signed.Author == author && !study.WasApproved);
+        var texts = unapproved.SelectMany(
+            study => study.Jobs.Select(job => job.Signed.Job.Length).Append(study.Plan.Length));
+        if (texts.Sum(length => (long)Math.Max(length, LeastSize)) >= MostUnapproved)
+            throw Refuse(FaultNumber.ApprovalPending, "Too many requests of this person have never been approved.", "");
+    }
+
+    private static FaultException DoubtSignature() => Refuse(FaultNumber.SignerUnknown,
+        "No researcher in this hospital's members file has signed the request.",
+        "If this goes on, the hub may have altered it. Tell the federation's office.");
+
+    private static FaultException Refuse(FaultNumber number, string what, string fix) =>
+        new(new Fault(number, what, "", fix));
+}

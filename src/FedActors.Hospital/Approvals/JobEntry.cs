@@ -1,0 +1,21 @@
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>A job as one hospital knows it.</summary>
+/// <param name="Name">STUDY.JOB. The first job with a name keeps it, so nobody can swap a job that an officer has read.
+/// </param>
+public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset ReceivedAt)
+{
+    public Digest Hash => Signed.Hash;
+
+    /// <summary>The officer's last decision about this job alone; null if there is none.</summary>
+    public StudyEvent.JobDecided? Decision { get; init; }
+
+    /// <summary>Null if the job has not read a patient yet.</summary>
+    public StudyEvent.JobBegun? Begun { get; init; }
+
+    /// <summary>Whether the job was done before the backup that this book comes from.</summary>
+    public bool IsInBackup { get; init; }
+}

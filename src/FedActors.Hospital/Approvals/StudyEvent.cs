@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using FedActors.Core.Identity;
+using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>One entry in a hospital's <see cref="StudyBook"/>. The node writes what it has received and begun. The data
+/// officer writes the decisions. No message of the hub can write a decision.</summary>
+public abstract record StudyEvent(DateTimeOffset At)
+{
+    /// <summary>A researcher's signature is checked, and the study waits for the officer.</summary>
+    public sealed record StudyReceived(DateTimeOffset At, SignedStudy Study) : StudyEvent(At)
+    {
+        /// <summary>The keys of the study's people and hospitals at this time.</summary>
+        public ImmutableArray<MemberKey> Keys { get; init; } = [];
+    }
+
+    /// <summary>A job is new, or its author has signed it again with a new key.</summary>
+    /// <param name="Name">STUDY.JOB.</param>
+    public sealed record JobReceived(DateTimeOffset At, string Name, SignedJob Job) : StudyEvent(At);
+
+    /// <summary>The officer approves a study, or gives an approved study a new snapshot.</summary>
+    /// <param name="Patients">The patients in the snapshot.</param>
+    /// <param name="UnplannedJobs">How many unplanned jobs without noise may run without a further decision.</param>
+    public sealed record StudyApproved(
+        DateTimeOffset At, string Study, string Officer, Digest Snapshot, int Patients, int UnplannedJobs)
+        : StudyEvent(At)
+    {
+        /// <summary>The warnings that the officer has accepted.</summary>
+        public string Warnings { get; init; } = "";
+
+        /// <summary>The planned jobs that this node could not show the officer, by their names in the job files. If a
+        /// later version can read them, they count as not planned.</summary>
+        public ImmutableArray<string> UnknownJobs { get; init; } = [];
+
+        /// <summary>Names the list of opt-outs that the snapshot follows; default if it was empty.</summary>
+        public Digest OptOuts { get; init; }
+
+        /// <summary>The approval holds only for these keys of the study's people and hospitals.</summary>
+        public ImmutableArray<MemberKey> Keys { get; init; } = [];
+    }
+
+    /// <summary>The officer refuses a study. If it was approved, the hospital withdraws from it.</summary>
+    /// <param name="Reason">The researchers read it.</param>
+    public sealed record StudyRefused(DateTimeOffset At, string Study, string Officer, string Reason) : StudyEvent(At);
+
+    /// <summary>The officer approves or refuses one job.</summary>
+    public sealed record JobDecided(DateTimeOffset At, string Job, string Officer, bool IsApproved, string Reason)
+        : StudyEvent(At);
+
+    /// <summary>The job is about to read patients for the first time.
+    /// From now on, it has only this plan and these rows.
+    /// </summary>
+    /// <param name="Plan">The hash of the plan as the hub has completed it.</param>
+    /// <param name="Cost">What the job takes from the study's budget, beyond the planned jobs.</param>
+    /// <param name="IsAllowance">Whether it is one of <see cref="StudyApproved.UnplannedJobs"/>.</param>
+    public sealed record JobBegun(
+        DateTimeOffset At, string Job, Digest Plan, Digest Snapshot, PrivacyBudget Cost, bool IsAllowance)
+        : StudyEvent(At);
+
+    /// <summary>The rows are deleted, and the record of releases says so.</summary>
+    public sealed record SnapshotDeleted(DateTimeOffset At, string Study, Digest Snapshot) : StudyEvent(At);
+
+    /// <summary>From now on, jobs with noise are charged to this ledger.</summary>
+    /// <param name="Officer">Empty for the hospital's first ledger, which needs no decision.</param>
+    public sealed record PopulationRecorded(DateTimeOffset At, Population Population, string Officer, string Reason)
+        : StudyEvent(At);
+
+    /// <summary>The book comes from a backup. Later withdrawals, jobs and charges may be missing. So no earlier
+    /// approval counts any more.</summary>
+    /// <param name="BackupAt">When the backup was taken.</param>
+    /// <param name="LedgerRecord">The last record of the ledger at this moment; null if there is no ledger.</param>
+    /// <param name="FinishedJobs">The jobs whose result the backup has.</param>
+    public sealed record Restored(
+        DateTimeOffset At, DateTimeOffset BackupAt, long? LedgerRecord, ImmutableArray<string> FinishedJobs)
+        : StudyEvent(At);
+}

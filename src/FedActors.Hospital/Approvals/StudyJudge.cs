@@ -1,0 +1,203 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using static FedActors.Core.Studies.StudyProtocol;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>
+/// Decides whether a hospital answers a job: invariant 10. A researcher who is a member now has signed the job. The job
+/// lies within a study that the officer has approved. And it was planned, or it is an allowed amendment. The judge sees
+/// no patient, so its answers may leave the hospital. The policy and the ledger then check each round as well.
+/// </summary>
+public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts site)
+{
+    /// <summary>The answer about a study or a job, by its hash.</summary>
+    public Answer Judge(Digest request)
+    {
+        if (book.Damage is not null)
+            return new Answer(request, Verdict.Pending,
+                "This hospital cannot read its decisions, so it releases nothing.", FaultNumber.StudyBookUnusable);
+        if (book.FindStudy(request) is { } study)
+            return JudgeStudy(study) with { Readers = ListReaders(study) };
+        // The hub may have the same job with the signature of a newer key.
+        if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
+            return JudgeJob(job);
+        return new Answer(request, Verdict.Unknown,
+            "This hospital has no such request from a current researcher.", FaultNumber.SignerUnknown);
+    }
+
+    /// <summary>The answer to an offer. It also checks that the hub has changed nothing.</summary>
+    public Answer Judge(RoundProtocol.RoundOffered offer)
+    {
+        var job = book.FindJob(offer.Id.Job);
+        var answer = Judge(job?.Hash ?? default);
+        if (job is null || answer.Verdict != Verdict.Approved)
+            return answer;
+        var study = book.GetStudy(job).Plan;
+        if (offer.Job.Identity != job.Signed.Job.Identity || !offer.Job.IsIntact)
+            return Refuse(
+                job, FaultNumber.OfferNotSigned, $"The offer is not the job that {job.Signed.Author} signed.");
+        if (offer.Cohort.Except(study.Hospitals).Any())
+            return Refuse(job, FaultNumber.OfferNotSigned, "The offer invites hospitals that are not in the study.");
+        if (job.Begun is { } begun && begun.Plan != offer.Job.Hash)
+            return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+        if (answer.NeedsAll && !offer.Cohort.SequenceEqual(study.Hospitals))
+            return Refuse(job, FaultNumber.SameHospitalsOnly,
+                "Without noise, this hospital takes part only with all hospitals of the study.");
+        return answer;
+    }
+
+    /// <summary>The permit of a job that <see cref="Judge(Digest)"/> has approved.</summary>
+    public Permit GrantPermit(JobEntry job)
+    {
+        var study = book.GetStudy(job);
+        return new Permit(study.Signed, job.Signed, study.Approval!.Snapshot);
+    }
+
+    /// <summary>The event that begins an approved job.</summary>
+    /// <param name="plan">The hash of the offered plan.</param>
+    public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
+    {
+        var begun = new StudyEvent.JobBegun(
+            site.Now, job.Name, plan, GrantPermit(job).Snapshot, Cost: default, IsAllowance: false);
+        return FindAmendment(job) is { } amendment
+            ? begun with { Cost = Read(job).Cost, IsAllowance = amendment.UsesAllowance }
+            : begun;
+    }
+
+    // Null if the study has planned the job.
+    private Amendment? FindAmendment(JobEntry job)
+    {
+        var study = book.GetStudy(job);
+        var read = Read(job);
+        var wasShown = study.Approval?.UnknownJobs.Contains(read.Job.ShortName) != true;
+        if (wasShown && reader.ReadPlanned(study.Signed).Contains(read))
+            return null;
+        return new Amendment(reader, study, job);
+    }
+
+    private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Job, job.Name);
+
+    private static ImmutableArray<Digest> ListReaders(StudyEntry study)
+    {
+        if (!study.WasApproved)
+            return [];
+        return [.. study.Keys.Where(key => study.Plan.People.Contains(key.Name)).Select(key => key.Key)];
+    }
+
+    private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
+
+    private Answer JudgeStudy(StudyEntry study)
+    {
+        var hash = study.Signed.Hash;
+        var verdict = study.FindVerdict(site.Now);
+        var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
+        return verdict switch
+        {
+            Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys => new Answer(hash, Verdict.Pending,
+                $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
+                FaultNumber.ApprovalPending),
+            Verdict.Approved => new Answer(hash, verdict),
+            Verdict.Pending when study.WasApproved => new Answer(hash, verdict,
+                "This hospital was restored from a backup. Its data officer must approve the study again.",
+                FaultNumber.ApprovalPending),
+            Verdict.Pending =>
+                new Answer(hash, verdict, "The study waits for the data officer.", FaultNumber.ApprovalPending),
+            Verdict.Refused =>
+                new Answer(
+                    hash, verdict, $"The data officer has refused the study. {reason}", FaultNumber.ApprovalRefused),
+            Verdict.Withdrawn =>
+                new Answer(hash, verdict, $"The hospital has left the study. {reason}", FaultNumber.ApprovalRefused),
+            _ => new Answer(hash, verdict, $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", FaultNumber.StudyEnded),
+        };
+    }
+
+    private Answer JudgeJob(JobEntry job)
+    {
+        var study = book.GetStudy(job);
+        if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
+            return unapproved with { Request = job.Hash };
+        if (job.Decision is { IsApproved: false } refusal)
+            return Refuse(job, FaultNumber.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+        if (job.Begun is { } begun && begun.Snapshot != study.Approval!.Snapshot)
+            return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with patients that the hospital has since "
+                + "replaced. A job of another name gets the new ones.");
+        if (JudgeRestore(job, study) is { } doubt)
+            return doubt;
+        if (site.PolicyFault is not null)
+            return Wait(
+                job, FaultNumber.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+        try
+        {
+            return JudgeNoise(job, study) ?? JudgeAmendment(job, study) ?? Approve(job);
+        }
+        // A newer version may refuse a job that an older one has accepted.
+        catch (FaultException e)
+        {
+            return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
+        }
+    }
+
+    private Answer? JudgeRestore(JobEntry job, StudyEntry study)
+    {
+        if (job.IsInBackup)
+            return Refuse(job, FaultNumber.JobRunsOnce, "The job is done. Give a new job another name.");
+        if (book.FindUnreconciled(site.LedgerReconciledAt) is { } unreconciled)
+            return Wait(job, unreconciled.Number, unreconciled.What);
+        if (study.NeedsNewApproval(job))
+            return Wait(job, FaultNumber.ApprovalPending,
+                "This hospital was restored from a backup, so each job of this study waits for the data officer.");
+        return null;
+    }
+
+    private Answer? JudgeNoise(JobEntry job, StudyEntry study)
+    {
+        if (!Read(job).HasNoise)
+            return JudgeWithoutNoise(job);
+        if (site.Population is not null && site.Population != book.Population?.Population)
+            return Wait(job, FaultNumber.PopulationChanged,
+                "This hospital has a new privacy ledger, and its data officer has not recorded why.");
+        if (study.Approval!.Patients > site.MostPatients)
+            return Wait(
+                job, FaultNumber.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
+        return null;
+    }
+
+    private Answer? JudgeWithoutNoise(JobEntry job)
+    {
+        if (site.WithoutNoise == WithoutNoise.Refuse)
+            return Refuse(job, FaultNumber.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
+        if (site.Limits is { } limits && PolicyRules.CheckRows(limits, Read(job).Limits).Refusal is { } refusal)
+            return Refuse(job, refusal.Number, $"{refusal.What} {refusal.Fix}");
+        return null;
+    }
+
+    private Answer? JudgeAmendment(JobEntry job, StudyEntry study)
+    {
+        if (job.Begun is not null || FindAmendment(job) is not { } amendment)
+            return null;
+        if (!amendment.FitsBudget)
+            return Refuse(job, FaultNumber.StudyBudgetSpent,
+                $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
+        if (!amendment.NeedsDecision)
+            return null;
+        var concern = amendment.Concern is null ? "" : $", and it {amendment.Concern}";
+        return Wait(job, FaultNumber.ApprovalPending,
+            $"The study has not planned this job{concern}, so it waits for the data officer.");
+    }
+
+    private Answer Approve(JobEntry job) => new(job.Hash, Verdict.Approved)
+    {
+        NeedsAll = site.WithoutNoise == WithoutNoise.SameHospitals && !Read(job).HasNoise,
+    };
+
+    private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>
+        new(job.Hash, Verdict.Pending, reason, number);
+
+    private static Answer Refuse(JobEntry job, FaultNumber number, string reason) =>
+        new(job.Hash, Verdict.Refused, reason.TrimEnd(), number);
+}

@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Hospital.Policy;
+
+/// <summary>
+/// What a hospital's data officer allows. The policy is a local file, and no message can change it. The hospital
+/// declines a job that breaks a rule.
+/// </summary>
+/// <param name="Scope">The name of the patient group that shares one budget. The ledger has the same scope.</param>
+/// <param name="WithoutNoise">Which sums without noise the hospital takes part in.</param>
+/// <param name="Modes">The modes with noise that a job may have.</param>
+/// <param name="Lifetime">The budget for all jobs together.</param>
+/// <param name="PerJob">The budget for one job.</param>
+/// <param name="Rule">How the costs of several jobs add up.</param>
+/// <param name="NominalPatients">A public, rounded number of patients. The true number never leaves the
+/// hospital.</param>
+/// <param name="MinimumCohort">The least number of hospitals in a committed round.</param>
+/// <param name="MinimumPatients">The least number of training patients over all hospitals.</param>
+/// <param name="MinimumNoiseMultiplier">The least noise, even if epsilon would allow less.</param>
+/// <param name="MaximumSamplingRate">Largest share of the patients in one step.</param>
+/// <param name="MaximumRounds">The most releases of one job.</param>
+/// <param name="MinimumSurvivors">If hospitals share the noise: the least number of hospitals in a sum. With fewer,
+/// this hospital releases no unmask share.</param>
+/// <param name="AssumedColluders">If hospitals share the noise: the least number of hospitals whose share the bound
+/// must not rely on.</param>
+public sealed record HospitalPolicy(
+    string Scope,
+    WithoutNoise WithoutNoise,
+    ImmutableArray<PrivacyMode> Modes,
+    PrivacyBudget Lifetime,
+    PrivacyBudget PerJob,
+    CompositionRule Rule,
+    long NominalPatients,
+    int MinimumCohort,
+    long MinimumPatients,
+    double MinimumNoiseMultiplier,
+    double MaximumSamplingRate,
+    long MaximumRounds,
+    int MinimumSurvivors,
+    int AssumedColluders)
+{
+    /// <summary>Limits on the settings that shape an update; null in a simulation, which has no limits.</summary>
+    public UpdateLimits? Updates { get; init; }
+
+    /// <summary>SHA-256 of initial weights that a job may start from, in addition to models that the hospital
+    /// knows.</summary>
+    public ImmutableArray<Digest> AllowedStarts { get; init; } = [];
+
+    /// <summary>SHA-256 of the encoders that may turn the hospital's images into numbers.</summary>
+    public ImmutableArray<Digest> AllowedEncoders { get; init; } = [];
+
+    /// <summary>
+    /// The public number of patients may differ from the true number by at most this factor. If it is smaller,
+    /// the privacy bound does not cover rounding errors, so jobs with noise wait. If it is larger, the noise drowns the
+    /// patients, and the officer gets a warning.
+    /// </summary>
+    public const int MostPatientsPerNominal = StepNoise.MostPatientsPerNominal;
+
+    /// <summary>
+    /// Why <see cref="NominalPatients"/> is too far from the true number; null if it is not. This depends on the
+    /// patients, so it is shown only at the hospital and never sent.
+    /// </summary>
+    /// <param name="patients">The true number of patients that the hospital trains on.</param>
+    public Fault? Misjudges(long patients) =>
+        patients > MostPatientsPerNominal * NominalPatients || NominalPatients > MostPatientsPerNominal * patients
+            ? new Fault(FaultNumber.NominalPatientsFarOff,
+                $"nominal-patients = {NominalPatients} is more than {MostPatientsPerNominal} times off the patients "
+                    + "that the data holds.",
+                "nominal-patients", "Write a rounded figure that is nearer to the truth: it is public.")
+            : null;
+
+    /// <summary>The contradictions in the policy. Each fault names a key of the policy.</summary>
+    public IEnumerable<Fault> Faults()
+    {
+        if (PerJob.Epsilon > Lifetime.Epsilon)
+            yield return Contradiction(
+                "epsilon-per-job", "A job may spend more than all jobs together.", "epsilon-lifetime");
+        if (PerJob.Delta > Lifetime.Delta)
+            yield return Contradiction(
+                "delta-per-job", "A job may spend more than all jobs together.", "delta-lifetime");
+        if (Lifetime.Delta * NominalPatients > 0.1)
+            yield return new Fault(FaultNumber.DeltaOutOfRange,
+                $"delta-lifetime = {NumberText.Of(Lifetime.Delta)} is too much for {NominalPatients} patients: "
+                    + "one could be published whole.",
+                "delta-lifetime",
+                $"Give at most a tenth of one over nominal-patients: {NumberText.Of(0.1 / NominalPatients)}.");
+        if (Modes.Any(mode => mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital)
+            && AssumedColluders >= MinimumSurvivors)
+            yield return Contradiction(
+                "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
+        if (WithoutNoise == WithoutNoise.Refuse && Modes.IsEmpty)
+            yield return new Fault(FaultNumber.PolicyContradicts,
+                "Jobs without noise are refused, and no mode with noise is allowed: every job is refused.",
+                "modes", "Allow a mode, for example [patient-local].");
+    }
+
+    private static Fault Contradiction(string key, string what, string limit) =>
+        new(FaultNumber.PolicyContradicts, what, key, $"Set {key} to at most {limit}.");
+}

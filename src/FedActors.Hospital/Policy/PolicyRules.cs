@@ -1,0 +1,206 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Hospital.Policy;
+
+/// <summary>
+/// Checks a job against all rules of a hospital's policy. It reads only the job and the policy, so a refusal reveals
+/// nothing about patients.
+/// </summary>
+public static class PolicyRules
+{
+    /// <summary>One verdict for each rule, in a fixed order. The job may run if there is no refusal.</summary>
+    /// <param name="invited">The hospitals of a round; null before one is opened.</param>
+    /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
+    public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun job, int? invited = null)
+    {
+        var noise = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
+        var limits = policy.Updates is { } updates ? Check(updates, job) : [];
+        return
+        [
+            .. noise,
+            CheckCohort(policy, job.Quorum, invited),
+            CheckPatients(policy, job.Job.Patients),
+            .. limits,
+        ];
+    }
+
+    /// <summary>The rules about what a job computes and publishes. They need no policy file.</summary>
+    public static ImmutableArray<RuleVerdict> Check(UpdateLimits limits, AnalysisRun job)
+    {
+        var count = job.Job.MinimumCount;
+        var hidden = RuleVerdict.Judge("minimum-count", count >= limits.MinimumCount, FaultNumber.CountBelowPolicy,
+            $"minimum-count {count}", $"at least {limits.MinimumCount}");
+        RuleVerdict[] rows = job.Limits.CanHoldRows ? [CheckRows(limits, job.Limits)] : [];
+        return [.. rows, .. limits.Training.Check(job.Model), hidden];
+    }
+
+    /// <summary>The first rule that the job or this round of it breaks; null if there is none.</summary>
+    /// <param name="policy">Null if the hospital has no policy file.</param>
+    /// <param name="limits">Those of the policy, or the hospital's own; null for none.</param>
+    public static PrivacyRefusal? Refuse(RoundTask round, HospitalPolicy? policy, UpdateLimits? limits)
+    {
+        // Limits on the job's size come first, because the other rules compute with them.
+        if (limits is not null && FindRefusal(CheckLimits(limits, round)) is { } beyond)
+            return beyond;
+        if (policy is null)
+            return round.Run.Job.HasNoise ? new PrivacyRefusal.PolicyMissing() : null;
+
+        // An honest hub never offers such a job. Its noise may not protect anyone, even if the policy allows it.
+        if (FindNoiseFault(round) is { } fault)
+            return new PrivacyRefusal.PlanFaulty(fault with { Where = $"offer: job.privacy.{fault.Where}" });
+        return FindRefusal(CheckRound(policy, round));
+    }
+
+    /// <summary>Checks that the hospital's public number of patients is at most the weight cap. The check never uses the
+    /// true number, because the hub could find that number by trying different caps.</summary>
+    /// <param name="cap">Null for sums that cap nobody.</param>
+    public static RuleVerdict CheckWeight(HospitalPolicy policy, int? cap) => RuleVerdict.Judge(
+        "nominal-patients", cap is null || policy.NominalPatients <= cap, FaultNumber.ValueOutOfRange,
+        cap is null ? "no weight-cap" : $"weight-cap {cap}", $"a weight-cap of at least {policy.NominalPatients}");
+
+    /// <summary>The rule about jobs without noise. A hospital without a policy file has the rule too.</summary>
+    public static RuleVerdict Check(WithoutNoise rule)
+    {
+        var allowed = rule switch
+        {
+            WithoutNoise.Refuse => "noise",
+            WithoutNoise.SameHospitals => "all hospitals of the study in every sum",
+            WithoutNoise.AnyHospitals => "nothing",
+            _ => throw new ArgumentOutOfRangeException(nameof(rule), rule, "Unknown rule for jobs without noise."),
+        };
+        var holds = rule != WithoutNoise.Refuse;
+        return RuleVerdict.Judge("without-noise", holds, FaultNumber.ModeNotAllowed, "mode off", allowed);
+    }
+
+    /// <summary>Whether the hospital allows the size of an analysis: the first rule that it breaks, or else the rule
+    /// about its tables.</summary>
+    public static RuleVerdict CheckSize(UpdateLimits limits, Disclosure analysis)
+    {
+        if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
+            return RuleVerdict.Judge("patients-per-coefficient", holds: false, FaultNumber.TableTooLarge,
+                $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
+                $"at least {limits.PatientsPerCoefficient}");
+        return RuleVerdict.Judge("maximum-cells", analysis.MostCells <= limits.MaximumCells, FaultNumber.TableTooLarge,
+            $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
+    }
+
+    /// <summary>Whether the hospital allows a result that can contain rows. Any other job passes.</summary>
+    public static RuleVerdict CheckRows(UpdateLimits limits, Disclosure analysis)
+    {
+        var isRefused = analysis.CanHoldRows && !limits.AllowsTrainingWithoutNoise;
+        var allowed = limits.AllowsTrainingWithoutNoise ? "nothing" : "noise, or an exact fit";
+        var refusal = isRefused ? new PrivacyRefusal.TrainingNeedsNoise() : null;
+        return new RuleVerdict("training-without-noise", "gradient steps without noise", allowed, refusal);
+    }
+
+    private static PrivacyRefusal? FindRefusal(IEnumerable<RuleVerdict> verdicts) =>
+        verdicts.Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
+
+    // Sums can decide a model's inputs and its patients. So the model of the step is checked again.
+    private static IEnumerable<RuleVerdict> CheckLimits(UpdateLimits limits, RoundTask round)
+    {
+        var decided = round.Step.Model is { } model ? limits.Training.Check(model) : [];
+        return [CheckSize(limits, round.Run.Limits), .. Check(limits, round.Run), .. decided];
+    }
+
+    private static Fault? FindNoiseFault(RoundTask round)
+    {
+        if (round.Step.Noise is not { } own)
+            return null;
+        var all = round.Run.Limits.Noise.Append(own);
+        return all.SelectMany(noise => noise.FindFaults(round.Cohort.Length)).FirstOrDefault()
+            ?? own.Privacy.CheckDelta(round.Run.Job.Patients);
+    }
+
+    private static IEnumerable<RuleVerdict> CheckRound(HospitalPolicy policy, RoundTask round)
+    {
+        var job = round.Run;
+        var invited = round.Cohort.Length;
+        var ofJob = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
+        var ofStep = round.Step.Noise is { } noise ? CheckReleases(policy, [noise.Price(invited)], [noise]) : [];
+        return
+        [
+            .. ofJob,
+            .. ofStep,
+            CheckCohort(policy, round.Quorum, invited),
+            CheckPatients(policy, round.Step.Patients),
+        ];
+    }
+
+    private static IEnumerable<RuleVerdict> CheckWithoutNoise(HospitalPolicy policy, AnalysisRun job)
+    {
+        var rounds = Math.Max(1, job.Model?.Rounds ?? 1);
+        yield return Check(policy.WithoutNoise);
+        yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds, FaultNumber.RoundsAbovePolicy,
+            $"{rounds} rounds", $"at most {policy.MaximumRounds}");
+    }
+
+    private static IEnumerable<RuleVerdict> CheckNoise(HospitalPolicy policy, AnalysisRun job, int? invited)
+    {
+        var privacy = job.Job.Privacy;
+        var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));
+        yield return RuleVerdict.Judge("modes", policy.Modes.Contains(privacy.Mode), FaultNumber.ModeNotAllowed,
+            EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
+
+        // The cost is rounded up, so that a refusal always shows a cost above the limit.
+        var cost = job.Price(invited);
+        var limit = policy.PerJob;
+        yield return RuleVerdict.Judge("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
+            FaultNumber.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
+            $"at most {RuleVerdict.Write(limit.Epsilon)}");
+        yield return RuleVerdict.Judge("delta-per-job", cost.Delta <= limit.Delta, FaultNumber.JobBudgetAbovePolicy,
+            $"delta {NumberText.Above(cost.Delta, 6)}", $"at most {RuleVerdict.Write(limit.Delta)}");
+
+        // A later step is refused now, before the earlier ones have spent their budget.
+        var steps = job.Limits.Noise;
+        var prices = steps.Select(noise => invited is { } count ? noise.Price(count) : noise.Price()).ToList();
+        foreach (var verdict in CheckReleases(policy, prices, steps))
+            yield return verdict;
+        if (!privacy.IsDistributed)
+            yield break;
+
+        var survivors = privacy.SurvivorsOf(invited ?? 0);
+        yield return RuleVerdict.Judge("minimum-survivors", survivors >= policy.MinimumSurvivors,
+            FaultNumber.SurvivorsBelowPolicy, $"{survivors} survivors", $"at least {policy.MinimumSurvivors}");
+        yield return RuleVerdict.Judge("assumed-colluders", privacy.AssumedColluders >= policy.AssumedColluders,
+            FaultNumber.SurvivorsBelowPolicy, $"{privacy.AssumedColluders} assumed to collude",
+            $"at least {policy.AssumedColluders}");
+    }
+
+    private static IEnumerable<RuleVerdict> CheckReleases(
+        HospitalPolicy policy, List<PrivacyTerms> prices, ImmutableArray<StepNoise> steps)
+    {
+        var multiplier = prices.Min(terms => StepNoise.ReadMultiplier(terms.Release));
+        yield return RuleVerdict.Judge("minimum-noise-multiplier", multiplier >= policy.MinimumNoiseMultiplier,
+            FaultNumber.NoiseBelowPolicy, $"noise {RuleVerdict.Write(multiplier)}",
+            $"at least {RuleVerdict.Write(policy.MinimumNoiseMultiplier)}");
+
+        var rate = steps.Max(noise => noise.Privacy.SamplingRate);
+        yield return RuleVerdict.Judge("maximum-sampling-rate", rate <= policy.MaximumSamplingRate,
+            FaultNumber.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
+            $"at most {RuleVerdict.Write(policy.MaximumSamplingRate)}");
+
+        var releases = prices.Max(terms => terms.Releases);
+        yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
+            FaultNumber.RoundsAbovePolicy, $"{releases} rounds, spare ones included", $"at most {policy.MaximumRounds}");
+    }
+
+    private static RuleVerdict CheckCohort(HospitalPolicy policy, Quorum quorum, int? invited)
+    {
+        var hospitals = Math.Min(quorum.CountLeast(invited ?? 0), invited ?? int.MaxValue);
+        return RuleVerdict.Judge("minimum-cohort", hospitals >= policy.MinimumCohort, FaultNumber.CohortBelowPolicy,
+            $"rounds with {hospitals} hospitals", $"at least {policy.MinimumCohort}");
+    }
+
+    private static RuleVerdict CheckPatients(HospitalPolicy policy, long patients)
+    {
+        var asked = patients > 0 ? $"{patients} patients in all" : "no number of patients (job.patients)";
+        return RuleVerdict.Judge("minimum-patients", patients >= policy.MinimumPatients,
+            FaultNumber.PatientsBelowPolicy, asked, $"at least {policy.MinimumPatients}");
+    }
+}

@@ -1,0 +1,24 @@
+using FedActors.Core.Identity;
+
+namespace FedActors.Hub.Adding;
+
+/// <summary>The hub's signing key and the members that it trusts.</summary>
+/// <param name="roster">Returns the current roster. A new members file changes it while the hub runs.</param>
+public sealed class HubIdentity(SiteKey key, Func<Roster> roster)
+{
+    public HubIdentity(SiteKey key, Roster roster) : this(key, () => roster)
+    {
+    }
+
+    public SiteKey Key => key;
+
+    public Roster Roster => roster();
+
+    /// <summary>Returns the office's file that the roster comes from. A signed result keeps a copy.</summary>
+    public Func<byte[]> ReadMembersFile { get; init; } = () => [];
+
+    /// <summary>
+    /// The same identity with a fixed roster. An attempt at a round keeps the roster that it starts with.
+    /// </summary>
+    public HubIdentity AtThisMoment() => new(key, Roster);
+}

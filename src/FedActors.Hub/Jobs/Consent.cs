@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Jobs;
+
+/// <summary>What the hospitals of a study have told the hub about one job.</summary>
+/// <param name="Hospitals">The study's hospitals, sorted. Some may be revoked.</param>
+/// <param name="Answers">A hospital without an entry has not answered yet.</param>
+public sealed record Consent(
+    ImmutableArray<HospitalId> Hospitals, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers)
+{
+    /// <summary>What a researcher can do about hospitals that refuse.</summary>
+    public const string WithoutThem =
+        "Ask their data officers. To go on without these hospitals, propose a changed study under another name.";
+
+    /// <summary>Whether a hospital takes part only in sums over all hospitals of the study.</summary>
+    public bool NeedsAll => Answers.Values.Any(answer => answer is { Verdict: Verdict.Approved, NeedsAll: true });
+
+    /// <summary>The hospitals that will not take part, sorted.</summary>
+    public ImmutableArray<HospitalId> Refusing =>
+        Hospitals.RemoveAll(hospital => Answers.GetValueOrDefault(hospital)?.IsFinal != true);
+
+    /// <summary>The hospitals at which the job waits for a person, sorted.</summary>
+    public ImmutableArray<HospitalId> Pending =>
+        Hospitals.RemoveAll(hospital => Answers.GetValueOrDefault(hospital)?.Verdict != Verdict.Pending);
+
+    /// <summary>Why a round cannot count on this hospital; null if it has approved the job.</summary>
+    public string? ExplainAbsence(HospitalId hospital) => Answers.GetValueOrDefault(hospital) switch
+    {
+        null => "has not answered yet",
+        { Verdict: Verdict.Approved } => null,
+        var answer => $"{EnumText.Of(answer.Verdict)}: {answer.Reason.TrimEnd('.')}",
+    };
+}

@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Hub.Jobs;
+
+/// <summary>The hospitals that a round invites, or why no round can begin now.</summary>
+public abstract record Invitation
+{
+    /// <summary>The round can begin.</summary>
+    /// <param name="Cohort">The invited hospitals, sorted.</param>
+    /// <param name="NeedsAll">Whether some of them only sign a sum over all invited hospitals.</param>
+    public sealed record Ready(ImmutableArray<HospitalId> Cohort, bool NeedsAll) : Invitation;
+
+    /// <summary>The job waits. Nothing has failed.</summary>
+    /// <param name="Reason">Whole sentences for an operator, with what to do.</param>
+    public sealed record Blocked(FaultNumber Number, string Reason) : Invitation;
+
+    /// <summary>Decides about the next round.</summary>
+    /// <param name="members">The job's hospitals, sorted.</param>
+    /// <param name="absence">Why a hospital cannot take part now, as "away"; null if it can.</param>
+    public static Invitation Invite(
+        Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
+    {
+        var present = members.Where(hospital => absence(hospital) is null).ToHashSet();
+        var cohort = Draw(quorum, lottery, members, present);
+        var areEnough = cohort.Count(present.Contains) >= quorum.CountNeeded(cohort.Length);
+        if (areEnough && quorum.Cohort.Require.All(present.Contains))
+            return new Ready(cohort, NeedsAll: false);
+        return new Blocked(FaultNumber.TooFewHospitals,
+            $"The next round needs {Needed(quorum, cohort.Length)}. {present.Count} of {members.Length} can take part "
+                + $"now. Not there: {NameAbsent(members, absence)}.");
+    }
+
+    /// <summary>Decides about a round of an exact job, which needs all of its hospitals.</summary>
+    /// <inheritdoc cref="Invite" path="/param"/>
+    public static Invitation InviteAll(
+        Quorum quorum, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
+    {
+        if (NameAbsent(members, absence) is { Length: > 0 } absent)
+            return new Blocked(
+                FaultNumber.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
+        return Invite(quorum.NeedingAll(members), Lottery.None, members, absence);
+    }
+
+    /// <summary>Decides about a round under the rule same-hospitals.</summary>
+    /// <param name="study">The study's hospitals, sorted.</param>
+    /// <inheritdoc cref="Invite" path="/param"/>
+    public static Invitation InviteStudy(ImmutableArray<HospitalId> study, Func<HospitalId, string?> absence)
+    {
+        if (NameAbsent(study, absence) is not { Length: > 0 } absent)
+            return new Ready(study, NeedsAll: true);
+        return new Blocked(FaultNumber.SameHospitalsOnly,
+            $"{FaultNumber.SameHospitalsOnly.Code()}: Without noise, every sum must hold all hospitals of the study. "
+                + $"Not there: {absent}.");
+    }
+
+    /// <summary>
+    /// Chooses a share of the members: at least the minimum, and all required hospitals. Prefers hospitals that are
+    /// present.
+    /// </summary>
+    /// <remarks>The choice depends only on the job's seed and the round. If no hospital is away, a new attempt invites
+    /// the same hospitals.</remarks>
+    private static ImmutableArray<HospitalId> Draw(
+        Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, HashSet<HospitalId> present)
+    {
+        var size = quorum.Cohort.CountInvited(members.Length);
+        if (size == members.Length)
+            return members;
+        var drawn = lottery.Shuffle(members);
+        return
+        [
+            .. quorum.Cohort.Require.Where(members.Contains).Concat(drawn.Where(present.Contains)).Concat(drawn)
+                .Distinct().Take(size).Order(),
+        ];
+    }
+
+    private static string Needed(Quorum quorum, int cohort) =>
+        $"{quorum.CountNeeded(cohort)} hospitals"
+            + (quorum.Cohort.Require.IsEmpty ? "" : $", among them {string.Join(", ", quorum.Cohort.Require)}");
+
+    private static string NameAbsent(ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence)
+    {
+        var absent = hospitals.Where(hospital => absence(hospital) is not null);
+        return string.Join(", ", absent.Select(hospital => $"{hospital} ({absence(hospital)})"));
+    }
+}
+
+/// <summary>The order in which one round prefers hospitals. It depends only on the job's seed and the round.</summary>
+public readonly record struct Lottery(long Seed, int Round)
+{
+    /// <summary>For a round in which the order does not matter.</summary>
+    public static Lottery None => default;
+
+    public HospitalId[] Shuffle(ImmutableArray<HospitalId> members)
+    {
+        var random = new SplitMix64(unchecked((ulong)Seed * 0x9E3779B97F4A7C15UL + (ulong)Round));
+        return [.. random.Permutation(members.Length).Select(index => members[index])];
+    }
+}

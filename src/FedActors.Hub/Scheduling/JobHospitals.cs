@@ -1,0 +1,106 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// Tells a <see cref="JobLauncher"/> which hospitals are there and have approved its job, and whether they are enough.
+/// </summary>
+/// <param name="name">The job's name.</param>
+internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
+{
+    private SitePublicKey? _authorKey;                                          // it has verified the job's signature
+
+    /// <summary>The hospitals of an exact job's first sum. Empty before that sum. Null if only the coordinator knows
+    /// them.</summary>
+    public ImmutableArray<HospitalId>? Required { get; set; }
+
+    /// <summary>Whether the job needs the same hospitals in all its sums.</summary>
+    public bool IsExact => Run.Limits.IsExact;
+
+    public SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
+
+    public Consent Consent => scheduler.Relay.GetConsent(Job);
+
+    /// <summary>The study's hospitals that are still members.</summary>
+    public ImmutableArray<HospitalId> Members => Study.Plan.Hospitals.RemoveAll(one => !View.Members.Contains(one));
+
+    private ScheduledJob Job => scheduler.State.Find(name)!;
+
+    private AnalysisRun Run => scheduler.Jobs.Get(Job);
+
+    private IHospitalView View => scheduler.Hub.Hospitals;
+
+    public IEnumerable<HospitalId> ListAttached() => Members.Where(hospital => View.ExplainAbsence(hospital) is null);
+
+    /// <summary>The members that are not suspended and have not refused the job.</summary>
+    public ImmutableArray<HospitalId> ListWilling() =>
+        Members.RemoveAll(View.Suspended.Contains).RemoveRange(Consent.Refusing);
+
+    /// <summary>Whether all attached hospitals have said if they approve the job.</summary>
+    public bool HaveAnswered() => ListAttached().All(Consent.Answers.ContainsKey);
+
+    /// <summary>Why no round can open now; null if one can.</summary>
+    public Invitation.Blocked? FindObstacle() => InviteWithout(ExplainAbsence) as Invitation.Blocked;
+
+    /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
+    /// if it can still begin.</summary>
+    public Fault? FindRefusal()
+    {
+        var consent = Consent;
+        if (CheckAuthor() is { } fault)
+            return fault;
+        var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
+        if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Ready)
+            return null;
+        var reasons = lost.Order()
+            .Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
+        var rule = consent.NeedsAll
+            ? "Every sum without noise must hold all hospitals of the study."
+            : "The job needs them.";
+        var number = consent.Refusing.Select(one => consent.Answers[one].Number)
+            .FirstOrDefault(one => one?.IsRefusal() == true);
+        return new Fault(number ?? FaultNumber.ApprovalRefused,
+            $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", Consent.WithoutThem);
+    }
+
+    /// <summary>A sentence for the submitter; null if no hospital has refused and none is pending.</summary>
+    public string? DescribeUnapproved()
+    {
+        var consent = Consent;
+        var others = consent.Refusing.Union(consent.Pending).Order()
+            .Select(one => $"{one} ({consent.ExplainAbsence(one)})");
+        return others.Any() ? $"It begins without {string.Join(", ", others)}." : null;
+    }
+
+    private Fault? CheckAuthor()
+    {
+        var signed = Job.Signed;
+        if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { Key: var key })
+            return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} is no longer a member.", "",
+                "Another person of the study can submit the job under another name.");
+        if (!key.Equals(_authorKey) && !key.Verifies(signed.Hash, signed.Signature))
+            return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} has signed the job with a former key.", "",
+                "Submit the job again when the officers have approved the new key. The job then continues.");
+        _authorKey = key;
+        return null;
+    }
+
+    private string? ExplainAbsence(HospitalId hospital) =>
+        View.ExplainAbsence(hospital) ?? Consent.ExplainAbsence(hospital);
+
+    private Invitation InviteWithout(Func<HospitalId, string?> absence)
+    {
+        // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
+        if (IsExact && Required is null && !Consent.NeedsAll)
+            return new Invitation.Ready([], NeedsAll: true);
+        var candidates = new Candidates(Members, Consent, View.Suspended, absence);
+        if (IsExact)
+            return candidates.InviteAll(Run.Quorum, Required ?? []);
+        return candidates.Invite(Run.Quorum, new Lottery(Run.Job.Terms.Seed, Round: 1));
+    }
+}

@@ -1,0 +1,73 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>Limits what one person can store at a hub without any approval. A stolen key must not fill the disk.
+/// </summary>
+public sealed class PersonQuota(SchedulerState state, string person, DateTimeOffset now)
+{
+    /// <summary>The limits on studies and characters count the requests of this many days.</summary>
+    public const int Days = 30;
+
+    /// <summary>The most studies that a person proposes within <see cref="Days"/>.</summary>
+    public const int MostStudies = 100;
+
+    /// <summary>The most jobs of a person that have not ended.</summary>
+    public const int MostUnfinished = 200;
+
+    /// <summary>The most characters within <see cref="Days"/>, in studies and in jobs that are not done.</summary>
+    public const int MostCharacters = 32 << 20;
+
+    /// <summary>The most bytes of uploaded weights in a person's jobs that have not ended.</summary>
+    public const long MostWeightBytes = 2L << 30;
+
+    // Each request counts as at least this many characters, because it also takes events and a journal.
+    private const int LeastCharacters = 16 << 10;
+
+    private const string EndJobs = "Wait until jobs have ended, or end some with 'job abort'.";
+    private const string Wait = "Wait until earlier requests are older. If they are not yours, tell the office.";
+
+    private IEnumerable<ScheduledJob> Jobs => state.Jobs.Where(job => job.Signed.Author == person);
+
+    private IEnumerable<SignedStudy> RecentStudies => state.Proposals.Where(proposal => IsRecent(proposal.At))
+        .Select(proposal => proposal.Study).Where(study => study.Author == person);
+
+    /// <summary>FA-8125 if the person has no room for this study; else null.</summary>
+    public Fault? Check(StudyPlan study)
+    {
+        if (RecentStudies.Count() >= MostStudies)
+            return Refuse($"A person can propose {MostStudies} studies in {Days} days.", Wait);
+        return CheckCharacters(study.Length);
+    }
+
+    /// <summary>FA-8125 if the person has no room for this job and its weights; else null.</summary>
+    public Fault? Check(SchedulerEvent.JobSubmitted job)
+    {
+        var unfinished = Jobs.Where(other => !other.Stage.IsOver()).ToList();
+        if (unfinished.Count >= MostUnfinished)
+            return Refuse($"A person can have {MostUnfinished} jobs that have not ended.", EndJobs);
+        if (unfinished.Sum(other => other.UploadBytes) + job.UploadBytes > MostWeightBytes)
+            return Refuse($"A person's unfinished jobs can have {MostWeightBytes >> 30} GiB of weights.", EndJobs);
+        return CheckCharacters(job.Signed.Job.Length);
+    }
+
+    private Fault? CheckCharacters(int added)
+    {
+        var studies = RecentStudies.Sum(study => Charge(study.Plan.Length));
+        var jobs = Jobs.Where(job => job.Stage != JobStage.Done && IsRecent(job.SubmittedAt))
+            .Sum(job => Charge(job.Signed.Job.Length) * (1 + job.Repeats));
+        if (studies + jobs + Charge(added) <= MostCharacters)
+            return null;
+        return Refuse(
+            $"In {Days} days, a person can send {MostCharacters >> 20} MiB of studies and of jobs without a result.",
+            Wait);
+    }
+
+    private bool IsRecent(DateTimeOffset at) => now - at < TimeSpan.FromDays(Days);
+
+    private static long Charge(int characters) => Math.Max(characters, LeastCharacters);
+
+    private Fault Refuse(string limit, string fix) =>
+        new(FaultNumber.QuotaReached, $"The quota of {person} at the hub is used up. {limit}", "", fix);
+}

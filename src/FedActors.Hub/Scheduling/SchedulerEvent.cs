@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// An event in the journal of the job scheduler. New kinds may be added; existing kinds never change.
+/// </summary>
+public abstract record SchedulerEvent(DateTimeOffset At)
+{
+    /// <summary>A researcher has proposed a study.</summary>
+    public sealed record StudyProposed(DateTimeOffset At, SignedStudy Study) : SchedulerEvent(At);
+
+    /// <summary>A job is new, or it ended and was submitted again.</summary>
+    public sealed record JobSubmitted(DateTimeOffset At, string Job, SignedJob Signed) : SchedulerEvent(At)
+    {
+        /// <inheritdoc cref="ScheduledJob.GivenStart"/>
+        public Digest? GivenStart { get; init; }
+
+        /// <inheritdoc cref="ScheduledJob.UploadBytes"/>
+        public long UploadBytes { get; init; }
+
+        /// <summary>As <see cref="ScheduledJob.Inherited"/>. Only the job's first submission sets it.</summary>
+        public string Inherited { get; init; } = "";
+
+        /// <summary>As <see cref="ScheduledJob.Readers"/>. Only the job's first submission sets them.</summary>
+        public ImmutableArray<Digest> Readers { get; init; } = [];
+    }
+
+    /// <summary>The officers have approved a person's new key. It may now read all earlier jobs of the study.</summary>
+    public sealed record ReaderApproved(DateTimeOffset At, Digest Study, Digest Key) : SchedulerEvent(At);
+
+    /// <summary>An operator ended the job. Its open round ends first.</summary>
+    public sealed record AbortAsked(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
+
+    /// <summary>An operator paused the job.</summary>
+    public sealed record JobPaused(DateTimeOffset At, string Job, string Reason) : SchedulerEvent(At);
+
+    /// <summary>An operator resumed the job.</summary>
+    public sealed record JobResumed(DateTimeOffset At, string Job) : SchedulerEvent(At);
+
+    /// <summary>The blob store holds the weights that the job starts from, and the job may use them.</summary>
+    /// <param name="Start">Their SHA-256.</param>
+    public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
+
+    /// <summary>The job's first round of training begins, so the inputs of its model are decided.</summary>
+    /// <param name="Description">As <see cref="ScheduledJob.Description"/>.</param>
+    public sealed record ModelDescribed(DateTimeOffset At, string Job, string Description) : SchedulerEvent(At);
+
+    /// <summary>A job with noise gets the sum of the hospitals' public numbers of patients. The journal keeps it, so
+    /// that a restart or a changed policy does not change the job.</summary>
+    public sealed record PatientsAdded(DateTimeOffset At, string Job, long NominalPatients) : SchedulerEvent(At);
+
+    /// <summary>Rounds do not invite this hospital until an operator resumes it.</summary>
+    public sealed record HospitalSuspended(DateTimeOffset At, HospitalId Hospital, string Reason) : SchedulerEvent(At);
+
+    /// <summary>Rounds invite the hospital again.</summary>
+    public sealed record HospitalResumed(DateTimeOffset At, HospitalId Hospital) : SchedulerEvent(At);
+
+    /// <summary>The job is done, failed or aborted. Its committed rounds stay.</summary>
+    public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason) : SchedulerEvent(At)
+    {
+        /// <inheritdoc cref="ScheduledJob.Number"/>
+        public FaultNumber? Number { get; init; }
+
+        /// <inheritdoc cref="ScheduledJob.Progress"/>
+        public JobProgress? Progress { get; init; }
+
+        /// <summary>The name of the result in the blob store; null unless the job is done.</summary>
+        public Digest? Result { get; init; }
+
+        /// <summary>The name of the final model in the blob store; null unless the job is done and has one.</summary>
+        public Digest? Model { get; init; }
+    }
+
+    /// <summary>Hospitals have signed newer heads of their privacy ledgers, in any job.</summary>
+    public sealed record LedgersWitnessed(DateTimeOffset At, ImmutableArray<SignedLedgerHead> Ledgers)
+        : SchedulerEvent(At);
+
+    /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
+    /// <param name="LastEnded">The name of the job that ended last; null if none has.</param>
+    public sealed record Snapshot(
+        DateTimeOffset At, ImmutableArray<ScheduledJob> Jobs, ImmutableArray<HospitalSuspended> Suspended,
+        ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At)
+    {
+        public ImmutableArray<StudyProposed> Studies { get; init; } = [];
+    }
+}
+
+public static class JobStages
+{
+    /// <summary>Whether the job has ended. It continues only if it is submitted again.</summary>
+    public static bool IsOver(this JobStage stage) => stage is JobStage.Done or JobStage.Failed or JobStage.Aborted;
+}
+
+/// <summary>The stage of a job. The numbers are frozen because the scheduler's journal holds them.</summary>
+public enum JobStage
+{
+    /// <summary>The job waits, for example for enough hospitals.</summary>
+    Waiting = 1,
+    Running = 2,
+    Done = 3,
+    Failed = 4,
+    Aborted = 5,
+
+    /// <summary>The job waits until an operator resumes it. The journal never holds this stage: there, a paused job is
+    /// waiting.</summary>
+    Paused = 6,
+}

@@ -1,0 +1,526 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// Keeps a hub's studies and jobs, and carries out people's commands. Each unfinished job has its own
+/// <see cref="JobLauncher"/> and its own coordinator, and waits for no other job. An ended job is only a record in the
+/// state. Messages: <see cref="Scheduling"/>.
+/// </summary>
+public sealed class SchedulerMachine(HubContext hub) : StateMachine
+{
+    /// <summary>Starts a coordinator on the job's journal.</summary>
+    public sealed record StartCoordinator(Peer.Child Child, string Job) : Effect.StartChild(Child);
+
+    /// <summary>Starts an actor that checks the job's journal, answers the asker, and stops.</summary>
+    public sealed record StartAudit(Peer.Child Child, string Job, Peer Asker) : Effect.StartChild(Child);
+
+    /// <summary>From now on, <see cref="IHospitalView.Suspended"/> holds exactly these hospitals.</summary>
+    public sealed record SetSuspended(ImmutableHashSet<HospitalId> Hospitals) : Effect;
+
+    /// <summary>Counts an attempt for the node's metrics.</summary>
+    /// <param name="Committed">Null if the attempt failed.</param>
+    public sealed record CountAttempt(RoundRecord? Committed) : Effect;
+
+    private sealed record Look;
+
+    /// <summary>The most jobs that run at the same time. Each holds its model in the hub's memory, and its patients in
+    /// each hospital's. Paused and waiting jobs do not count.</summary>
+    public const int MostRunning = 32;
+
+    // How often the scheduler looks for newly attached hospitals.
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly OrderedDictionary<string, JobLauncher> _launchers = [];    // unfinished jobs, oldest first
+    private readonly Dictionary<Peer, JobLauncher> _byChild = [];
+    private readonly HashSet<HospitalId> _owingLedgers = [];
+    private readonly HashSet<Digest> _copied = [];                              // models that jobs start from
+    private readonly List<Peer> _awaitingEnd = [];
+    private long _children;
+
+    internal HubContext Hub => hub;
+
+    internal JobCatalog Jobs => field ??= new(Reader, hub.Analyses);
+
+    internal StudyRelay Relay => field ??= new(this);
+
+    /// <summary>The unfinished jobs, oldest first.</summary>
+    internal IEnumerable<JobLauncher> Unfinished => _launchers.Values;
+
+    internal SchedulerState State { get; private set; } = SchedulerState.Empty;
+
+    /// <summary>The hospitals' public numbers of patients, from their answers about ledgers.</summary>
+    internal Dictionary<HospitalId, long> NominalPatients { get; } = [];
+
+    private RequestReader Reader => field ??= new(hub.Analyses);
+
+    public static string NameJournal(string job) => $"coordinator-{job}";
+
+    public override void Apply(object @event) => State = State.Apply((SchedulerEvent)@event);
+
+    public override object TakeSnapshot() => State.ToSnapshot(Now);
+
+    protected override void React(object input, Peer sender)
+    {
+        switch (input)
+        {
+            case Signal.Recovered:
+                OnRecovered();
+                break;
+            case Signal.WriteFailed failed:
+                Effects.Error("The scheduler's journal refused a write: {Reason}", failed.Reason);
+                break;
+            case Look:
+                BeginWaitingJobs();
+                break;
+            case JobLauncher.AnswersDue due:
+                _launchers.GetValueOrDefault(due.Job)?.OnAnswersDue();
+                break;
+            case WitnessProtocol.LedgersRemembered answer:
+                OnLedgersRemembered(answer);
+                break;
+            case StudyRelay.Poll:
+                Relay.OnPoll();
+                break;
+            case StudyProtocol.Answered answered:
+                Relay.OnAnswered(answered);
+                break;
+            case StudyProtocol.DatasetsListed listed:
+                Relay.OnDatasets(listed);
+                break;
+            case BlobProtocol.Found or BlobProtocol.Stored or BlobProtocol.Missing or BlobProtocol.Failed:
+                foreach (var launcher in _launchers.Values.ToArray())
+                    launcher.OnBlob(input);
+                break;
+            case Signal.ChildStopped:
+                if (_byChild.Remove(sender, out var orphan))
+                    orphan.OnChildStopped(sender);
+                break;
+            case JobProtocol.IJobMessage report:
+                _byChild.GetValueOrDefault(sender)?.OnReport(report, sender);
+                break;
+            default:
+                OnCommand(input, sender);
+                break;
+        }
+    }
+
+    private void OnCommand(object command, Peer sender)
+    {
+        switch (command)
+        {
+            case Scheduling.IJobCommand { Job: var job } when State.Find(job) is null:
+                Refuse(sender,
+                    new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
+                break;
+            case Scheduling.Propose propose:
+                Propose(propose.Study, sender);
+                break;
+            case Scheduling.StudiesWanted:
+                Relay.ShowStudies(sender);
+                break;
+            case Scheduling.DatasetsWanted:
+                Relay.ShowDatasets(sender);
+                break;
+            case Scheduling.Submit submit:
+                Submit(submit, sender);
+                break;
+            case Scheduling.KeepStart keep:
+                KeepUpload(keep, sender);
+                break;
+            case Scheduling.StartKept kept:
+                UseUpload(State.Find(kept.Job)!, sender);
+                break;
+            case Scheduling.Abort abort:
+                Abort(abort, sender);
+                break;
+            case Scheduling.Pause pause:
+                Pause(pause, sender);
+                break;
+            case Scheduling.Resume resume:
+                Resume(resume, sender);
+                break;
+            case Scheduling.Suspend suspend:
+                Suspend(suspend, sender);
+                break;
+            case Scheduling.ViewWanted:
+                Effects.Send(sender, Describe());
+                break;
+            case Scheduling.Ask ask when _launchers.TryGetValue(ask.Job, out var launcher):
+                Effects.Forward(launcher.Coordinator, ask.Question, sender);
+                break;
+            case Scheduling.Ask ask:
+                AskJournal(ask.Job, ask.Question, sender);
+                break;
+            case Scheduling.ResultWanted wanted:
+                var result = State.Find(wanted.Job)!.Result.GetValueOrDefault();
+                Effects.Forward(Peer.Blobs, new BlobProtocol.Get(result), sender);
+                break;
+            case Scheduling.AuditWanted wanted:
+                Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
+                break;
+            case Scheduling.WhenEnded:
+                _awaitingEnd.Add(sender);
+                AnswerIfAllEnded();
+                break;
+        }
+    }
+
+    private void OnRecovered()
+    {
+        Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
+        // The hub may have stopped between the end of a job and this deletion.
+        DeleteStates(State.Jobs);
+        foreach (var job in State.Jobs.Where(job => job.Stage == JobStage.Waiting))
+        {
+            var launcher = AddLauncher(job.Name, isNew: false);
+            // A paused job trains later, and operators want to know how far it is.
+            if (job.IsPaused)
+                Effects.Send(launcher.Coordinator, new JobProtocol.RecordsWanted());
+        }
+        Relay.KeepPolling();
+    }
+
+    private JobLauncher AddLauncher(string job, bool isNew)
+    {
+        if (_launchers.Count == 0)
+            Effects.Repeat(new Look(), LookInterval);
+        var launcher = new JobLauncher(this, job, isNew);
+        _launchers[job] = launcher;
+        launcher.AskHospitals();
+        return launcher;
+    }
+
+    private void BeginWaitingJobs()
+    {
+        var running = _launchers.Values.Count(launcher => launcher.IsActive);
+        // Only one job with noise begins in each call. So all hospitals give their last budget to the same job.
+        var hasNoisyBegun = false;
+        foreach (var launcher in _launchers.Values.Where(launcher => !launcher.IsActive).ToArray())
+        {
+            // A job that has just failed has also ended the jobs that start from it.
+            if (!_launchers.ContainsKey(launcher.Name))
+                continue;
+            if (!launcher.IsDue(isHubFull: running >= MostRunning))
+                continue;
+            if (launcher.HasNoise && hasNoisyBegun)
+                continue;
+
+            hasNoisyBegun |= launcher.HasNoise;
+            running++;
+            launcher.Begin();
+        }
+    }
+
+    private void Propose(SignedStudy study, Peer sender)
+    {
+        try
+        {
+            Jobs.Admit(study, hub.Identity.Roster, Now);
+        }
+        catch (FaultException e)
+        {
+            Refuse(sender, e.ExitCode, e.Faults);
+            return;
+        }
+        switch (State.DecidePropose(study, Now))
+        {
+            case Decision<SchedulerEvent>.Rejected rejected:
+                Refuse(sender, new Fault(FaultNumber.StudyNameTaken, rejected.Reason, "study.name",
+                    "Give the changed study another name. The officers must approve it anew."));
+                break;
+            case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: false }
+                when new PersonQuota(State, study.Author, Now).Check(study.Plan) is { } full:
+                Refuse(sender, ExitCode.Refused, [full]);
+                break;
+            case Decision<SchedulerEvent>.Accepted { Events: var events }:
+                Record(events);
+                if (!events.IsEmpty)
+                    Effects.Info("Study {Study} of {Person} is proposed", study.Plan.Name, study.Author);
+                Effects.Send(sender, new Scheduling.Accepted(study.Plan.Name, WasNew: !events.IsEmpty));
+                Relay.AskAnew(study.Hash, study);
+                break;
+        }
+    }
+
+    private void Submit(Scheduling.Submit submit, Peer sender)
+    {
+        SchedulerEvent.JobSubmitted submitted;
+        try
+        {
+            var roster = hub.Identity.Roster;
+            var run = Jobs.Admit(submit, roster, State, Now);
+            submitted = JobCatalog.DescribeSubmission(submit, run, roster, State, Now);
+        }
+        catch (FaultException e)
+        {
+            Refuse(sender, e.ExitCode, e.Faults);
+            return;
+        }
+        var known = State.Find(submitted.Job);
+        switch (State.DecideSubmit(submitted))
+        {
+            case Decision<SchedulerEvent>.Rejected rejected:
+                Refuse(sender, new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
+                    "Give the changed job another name. The existing job and its models stay unchanged."));
+                break;
+            case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
+                Effects.Send(sender, new Scheduling.Accepted(submitted.Job, WasNew: false));
+                break;
+            case Decision<SchedulerEvent>.Accepted
+                when new PersonQuota(State, submit.Job.Author, Now).Check(submitted) is { } full:
+                Refuse(sender, ExitCode.Refused, [full]);
+                break;
+            case Decision<SchedulerEvent>.Accepted accepted:
+                Record(accepted.Events);
+                Effects.Info("Job {Job} of {Person} is accepted", submitted.Job, submit.Job.Author);
+                AddLauncher(submitted.Job, isNew: known is null).Acknowledge(sender);
+                break;
+        }
+    }
+
+    private void Abort(Scheduling.Abort abort, Peer sender)
+    {
+        if (!TryChange(State.DecideAbort(abort.Job, abort.Reason, Now), abort.Job, "There is nothing to end.", sender))
+            return;
+        Effects.Warn("Job {Job} is being aborted: {Reason}", abort.Job, abort.Reason);
+        _launchers[abort.Job].Interrupt(abort.Reason);
+    }
+
+    private void Pause(Scheduling.Pause pause, Peer sender)
+    {
+        var decision = State.DecidePause(pause.Job, pause.Reason, Now);
+        if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender))
+            return;
+        Effects.Warn("Job {Job} is paused until it is resumed: {Reason}", pause.Job, pause.Reason);
+        _launchers[pause.Job].Interrupt($"An operator paused the job: {pause.Reason}");
+    }
+
+    private void Resume(Scheduling.Resume resume, Peer sender)
+    {
+        const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
+        if (!TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
+            return;
+        Effects.Info("Job {Job} is resumed", resume.Job);
+        _launchers[resume.Job].AskHospitals();
+    }
+
+    private void Suspend(Scheduling.Suspend asked, Peer sender)
+    {
+        var members = hub.Hospitals.Members;
+        var hospital = members.FirstOrDefault(member => member.ToString() == asked.Hospital);
+        if (hospital == default)
+        {
+            Refuse(sender, new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{asked.Hospital}'.", "",
+                $"The hospitals are: {string.Join(", ", members)}."));
+            return;
+        }
+        var decision = asked.Reason is null
+            ? State.DecideResume(hospital, Now)
+            : State.DecideSuspend(hospital, asked.Reason, Now);
+        var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
+        Record(events);
+        Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
+        Effects.Send(sender, new Scheduling.Accepted(asked.Hospital, WasNew: !events.IsEmpty));
+        if (events.IsEmpty)
+            return;
+        if (asked.Reason is null)
+            Effects.Warn("{Hospital} takes part in rounds again", hospital);
+        else
+            Effects.Warn("{Hospital} is suspended until it is resumed: {Reason}", hospital, asked.Reason);
+    }
+
+    // Answers the operator, and returns whether the job has changed.
+    private bool TryChange(Decision<SchedulerEvent> decision, string job, string fix, Peer sender)
+    {
+        if (decision is Decision<SchedulerEvent>.Rejected rejected)
+        {
+            Refuse(sender, new Fault(FaultNumber.JobIsOver, rejected.Reason, job, fix));
+            return false;
+        }
+        var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
+        Record(events);
+        Effects.Send(sender, new Scheduling.Accepted(job, WasNew: !events.IsEmpty));
+        return !events.IsEmpty;
+    }
+
+    private void Refuse(Peer sender, Fault fault) => Refuse(sender, ExitCode.BadInput, [fault]);
+
+    private void Refuse(Peer sender, ExitCode exitCode, ImmutableArray<Fault> faults)
+    {
+        foreach (var fault in faults)
+            Effects.Warn("Refused: {Fault}", fault);
+        Effects.Send(sender, new Scheduling.Refused(exitCode, faults));
+    }
+
+    private Scheduling.View Describe()
+    {
+        var hospitals = hub.Hospitals.Members.Select(hospital =>
+            hub.Hospitals.Describe(hospital) with { Suspended = State.Suspended.GetValueOrDefault(hospital) });
+        return new Scheduling.View([.. State.Jobs.Select(Describe)], [.. hospitals])
+        {
+            Patience = hub.Hospitals.Patience,
+            Studies = [.. State.Studies],
+            Ledgers = State.Witness,
+            Reader = Reader,
+        };
+    }
+
+    private Scheduling.JobView Describe(ScheduledJob job)
+    {
+        var view = new Scheduling.JobView(job, job.Stage, () => Jobs.Find(job)) { Progress = job.Progress };
+        return _launchers.GetValueOrDefault(job.Name)?.Complete(view) ?? view;
+    }
+
+    /// <summary>Asks all hospitals for the heads of the ledgers that they watch. An absent hospital gets the question
+    /// when it returns.</summary>
+    internal void AskForLedgers()
+    {
+        var roster = hub.Identity.Roster.Hospitals;
+        _owingLedgers.UnionWith(roster);
+        foreach (var hospital in roster)
+            Effects.Tell(hospital, new WitnessProtocol.LedgersAsked(LedgerWitness.Watched(hospital, roster)));
+    }
+
+    private void OnLedgersRemembered(WitnessProtocol.LedgersRemembered answer)
+    {
+        // Each head costs the check of a signature. So the scheduler takes one answer, and limits its length.
+        if (!_owingLedgers.Remove(answer.Hospital))
+            return;
+        NominalPatients[answer.Hospital] = answer.NominalPatients;
+        var heads = answer.Heads.Take(LedgerWitness.MostWatched * LedgerWitness.MostScopes);
+        var news = State.Witness.NewsIn([.. heads], hub.Identity.Roster);
+        Witness(news);
+        foreach (var launcher in _launchers.Values.ToArray())
+            launcher.OnLedgersRemembered(answer.Hospital, news);
+    }
+
+    /// <summary>Remembers heads whose signatures are checked, for all later jobs.</summary>
+    internal void Witness(ImmutableArray<SignedLedgerHead> heads) => Record(State.DecideWitness(heads, Now));
+
+    internal Peer.Child StartCoordinatorFor(JobLauncher launcher)
+    {
+        var child = NameChild(NameJournal(launcher.Name));
+        _byChild[child] = launcher;
+        Effects.Add(new StartCoordinator(child, launcher.Name));
+        return child;
+    }
+
+    /// <summary>Asks an ended job for its rounds. The launcher gets the answer.</summary>
+    internal Peer.Child ReadRoundsFor(JobLauncher launcher, string ended)
+    {
+        var reader = AskJournal(ended, new JobProtocol.RecordsWanted(), Peer.Self);
+        _byChild[reader] = launcher;
+        return reader;
+    }
+
+    // The coordinator lives only for this question.
+    private Peer.Child AskJournal(string job, JobProtocol.IJobMessage question, Peer asker)
+    {
+        var reader = NameChild("reader");
+        Effects.Add(new StartCoordinator(reader, job));
+        Effects.Forward(reader, question, asker);
+        Effects.Send(reader, new JobProtocol.Dismiss());
+        return reader;
+    }
+
+    private Peer.Child NameChild(string kind) => new($"{kind}-{++_children}");
+
+    internal void End(SchedulerEvent.JobEnded ended)
+    {
+        Record(ended);
+        _launchers.Remove(ended.Job, out var launcher);
+        foreach (var child in _byChild.Where(pair => pair.Value == launcher).ToArray())
+            _byChild.Remove(child.Key);
+        hub.Models.Forget(ended.Job);
+        _copied.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
+        PruneStarts();
+        DeleteStates([State.Find(ended.Job)!]);
+        LogEnd(ended);
+        foreach (var follower in _launchers.Values.ToArray())
+            follower.OnOtherEnded(ended);
+        if (_launchers.Count == 0)
+            Effects.CancelTimer(new Look());
+        AnswerIfAllEnded();
+    }
+
+    private void LogEnd(SchedulerEvent.JobEnded ended)
+    {
+        var rounds = ended.Progress?.Committed ?? 0;
+        if (ended.Stage == JobStage.Done && rounds > 0)
+            Effects.Info("Job {Job} is done after {Rounds} rounds: {Reason}", ended.Job, rounds, ended.Reason);
+        else if (ended.Stage == JobStage.Done)
+            Effects.Info("Job {Job} is done: {Reason}", ended.Job, ended.Reason);
+        else if (ended.Stage == JobStage.Aborted)
+            Effects.Warn("Job {Job} is aborted: {Reason}", ended.Job, ended.Reason);
+        else
+            Effects.Error("Job {Job} cannot go on: {Reason}", ended.Job, ended.Reason);
+    }
+
+    private void AnswerIfAllEnded()
+    {
+        if (_launchers.Count > 0 || State.LastEnded is not { } last)
+            return;
+        foreach (var asker in _awaitingEnd)
+            Effects.Send(asker, new Scheduling.Ended(last.Stage, last.Reason));
+        _awaitingEnd.Clear();
+    }
+
+    /// <summary>Stores a copy of the earlier model that a job starts from. The scheduler gets the answer.</summary>
+    internal void KeepCopy(Digest name, ImmutableArray<byte> weights)
+    {
+        _copied.Add(name);
+        Effects.Forward(Peer.Blobs, new BlobProtocol.Put(name, weights) { Models = ListNeededStarts() }, Peer.Self);
+    }
+
+    private void KeepUpload(Scheduling.KeepStart keep, Peer sender)
+    {
+        var job = State.Find(keep.Job)!;
+        if (job.CheckUpload() is { } unwanted)
+        {
+            Refuse(sender, unwanted);
+            return;
+        }
+        var put = new BlobProtocol.PutFile(job.GivenStart!.Value, keep.Weights, ListNeededStarts());
+        Effects.Forward(Peer.Blobs, put, sender);
+    }
+
+    private void UseUpload(ScheduledJob job, Peer sender)
+    {
+        if (job.CheckUpload() is { } unwanted)
+        {
+            Refuse(sender, unwanted);
+            return;
+        }
+        Record(new SchedulerEvent.StartChosen(Now, job.Name, job.GivenStart!.Value));
+        Effects.Send(sender, new Scheduling.Accepted(job.Name, WasNew: true));
+    }
+
+    // A job that has failed or was aborted can be submitted again. It then reads its copy of an earlier model again.
+    // Uploaded weights stay only until their job ends.
+    private BlobProtocol.OwnedBlobs ListNeededStarts()
+    {
+        var chosen = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start);
+        var awaited = State.Jobs.Where(job => job.AwaitsWeights).Select(job => job.GivenStart);
+        return new BlobProtocol.OwnedBlobs("starts", [.. chosen.Concat(awaited).OfType<Digest>(), .. _copied]);
+    }
+
+    // A job that has failed or was aborted keeps its last state, because it continues from there if it is submitted
+    // again. The coordinator cannot delete the state itself: it needs it until this journal says that the job is done.
+    private void DeleteStates(IEnumerable<ScheduledJob> jobs)
+    {
+        var done = jobs.Where(job => job.Stage == JobStage.Done)
+            .Select(job => BlobProtocol.OwnedBlobs.Findings(NameJournal(job.Name))).ToList();
+        if (done.Count > 0)
+            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. done]));
+    }
+
+    private void PruneStarts() => Effects.Send(Peer.Blobs, new BlobProtocol.Prune([ListNeededStarts()]));
+}

@@ -1,0 +1,314 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>A job as the scheduler knows it.</summary>
+/// <param name="Name">STUDY.JOB.</param>
+/// <param name="SubmittedAt">When the job was last submitted. Attempts count from this time.</param>
+/// <param name="Stage">Never <see cref="JobStage.Running"/>, because the journal does not hold that stage.</param>
+/// <param name="Reason">Why the job ended or is about to end; else empty.</param>
+/// <param name="IsToEnd">Whether an operator ended the job.</param>
+/// <param name="IsPaused">Whether an operator paused the job.</param>
+public sealed record ScheduledJob(
+    string Name, SignedJob Signed, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
+    bool IsPaused = false)
+{
+    /// <summary>The model that the job starts from; null if it is not chosen yet, or if the job's seed gives
+    /// it.</summary>
+    public Digest? Start { get; init; }
+
+    /// <inheritdoc cref="JobStart.Inherited"/>
+    public string Inherited { get; init; } = "";
+
+    /// <inheritdoc cref="JobStart.NominalPatients"/>
+    public long NominalPatients { get; init; }
+
+    /// <summary>What the job's weights mean, as JSON that only its analysis reads. Empty until the training begins,
+    /// unless the job has inherited it.</summary>
+    public string Description { get; init; } = "";
+
+    /// <inheritdoc cref="SchedulerEvent.JobEnded.Result"/>
+    public Digest? Result { get; init; }
+
+    /// <summary>The start weights that the job brings; null if it brings none.</summary>
+    public Digest? GivenStart { get; init; }
+
+    /// <summary>The size of the start weights that the author uploads; 0 if she uploads none.</summary>
+    public long UploadBytes { get; init; }
+
+    /// <summary>Whether the job waits until its author has uploaded the start weights.</summary>
+    public bool AwaitsWeights => UploadBytes > 0 && Start is null && !Stage.IsOver();
+
+    /// <summary>The keys that may read the job: those of the study's people at its first submission, and new keys that
+    /// the officers have approved since.</summary>
+    public ImmutableArray<Digest> Readers { get; init; } = [];
+
+    /// <inheritdoc cref="SchedulerEvent.JobEnded.Model"/>
+    public Digest? Model { get; init; }
+
+    /// <summary>How often the job was submitted again.</summary>
+    public int Repeats { get; init; }
+
+    /// <summary>The number of the fault that has ended the job; null unless the job has failed.</summary>
+    public FaultNumber? Number { get; init; }
+
+    /// <summary>How far the job came before it ended; null if it has not ended, or if it did not run.</summary>
+    public JobProgress? Progress { get; init; }
+
+    /// <summary>FA-8129 unless the job waits for its start weights; else null.</summary>
+    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(FaultNumber.WeightsNotAwaited,
+        $"Job '{Name}' does not wait for start weights.", "",
+        "Send the job with 'fedactors job run', which uploads the weights after the job.");
+
+    /// <summary>FA-8121 if this key of one of the study's people may not read the job; else null.</summary>
+    public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(FaultNumber.KeyNotApproved,
+        $"Job '{Name}' is older than your key, and not all data officers have approved your key.", "",
+        "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "
+            + "another person of the study for the result.");
+
+    /// <summary>The signed job with all that the hub has added so far.</summary>
+    public CompiledJob Complete()
+    {
+        var earlierWeights = Signed.Job.Terms.StartFrom is null ? null : Start;
+        return Signed.Job with { Start = new JobStart(earlierWeights, Inherited, NominalPatients) };
+    }
+}
+
+/// <summary>The jobs of a hub, in the order in which their files were first submitted.</summary>
+public sealed record SchedulerState
+{
+    public static SchedulerState Empty { get; } = new();
+
+    public ImmutableList<ScheduledJob> Jobs { get; private init; } = [];
+
+    /// <summary>In the order of their proposal.</summary>
+    public ImmutableList<SchedulerEvent.StudyProposed> Proposals { get; private init; } = [];
+
+    /// <inheritdoc cref="Proposals"/>
+    public IEnumerable<SignedStudy> Studies => Proposals.Select(proposal => proposal.Study);
+
+    /// <summary>Suspended hospitals and the reasons. Rounds do not invite them.</summary>
+    public ImmutableSortedDictionary<HospitalId, string> Suspended { get; private init; } =
+        ImmutableSortedDictionary<HospitalId, string>.Empty;
+
+    /// <summary>The newest heads of the hospitals' privacy ledgers, from all jobs.</summary>
+    public LedgerWitness Witness { get; private init; } = LedgerWitness.Empty;
+
+    /// <summary>The job that ended last; null if none has.</summary>
+    public ScheduledJob? LastEnded => LastEndedName is null ? null : Find(LastEndedName);
+
+    private string? LastEndedName { get; init; }
+
+    private ImmutableDictionary<string, int> Positions { get; init; } = [];
+
+    public ScheduledJob? Find(string name) => Positions.TryGetValue(name, out var position) ? Jobs[position] : null;
+
+    public SignedStudy? FindStudy(Digest hash) => Studies.FirstOrDefault(study => study.Hash == hash);
+
+    /// <summary>Accepts a new study. The same study again changes nothing.</summary>
+    public Decision<SchedulerEvent> DecidePropose(SignedStudy study, DateTimeOffset now)
+    {
+        if (FindStudy(study.Hash) is not null)
+            return Decision<SchedulerEvent>.Accept();
+        return Studies.Any(known => known.Plan.Name == study.Plan.Name)
+            ? Decision<SchedulerEvent>.Reject($"There is another study '{study.Plan.Name}' already.")
+            : Decision<SchedulerEvent>.Accept(new SchedulerEvent.StudyProposed(now, study));
+    }
+
+    /// <summary>
+    /// Accepts a new job. If the same job is submitted again, a failed or aborted job continues. A job that waits,
+    /// runs or is done does not change.
+    /// </summary>
+    public Decision<SchedulerEvent> DecideSubmit(SchedulerEvent.JobSubmitted submitted)
+    {
+        var (_, job, signed) = submitted;
+        if (Find(job) is not { } known)
+            return Decision<SchedulerEvent>.Accept(submitted);
+        if (!IsSame(known.Signed, signed))
+            return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
+        if (known.Stage is not (JobStage.Failed or JobStage.Aborted))
+            return Decision<SchedulerEvent>.Accept();
+        // The hospitals know the job under its first author.
+        return known.Signed.Author == signed.Author
+            ? Decision<SchedulerEvent>.Accept(submitted)
+            : Decision<SchedulerEvent>.Reject($"Only {known.Signed.Author} can submit the job '{job}' again.");
+    }
+
+    /// <summary>Whether a job that this key may read has ended with this model.</summary>
+    public bool MayReadModel(Digest key, Digest model) =>
+        Jobs.Exists(job => job.Model == model && job.Readers.Contains(key));
+
+    /// <summary>Lets a person's key read the study's earlier jobs, if each officer who has ever approved the study has
+    /// approved this key. So a hospital that is silent, or that has left, keeps the earlier results closed.</summary>
+    /// <param name="answers">What each hospital of the study says about it; null if it has not answered.</param>
+    public ImmutableArray<SchedulerEvent> DecideReader(
+        Digest study, Digest key, IReadOnlyCollection<StudyProtocol.Answer?> answers, DateTimeOffset now)
+    {
+        if (!answers.Any(HasApproved) || !answers.All(answer => HasApproved(answer) || HasNeverApproved(answer)))
+            return [];
+        var isNews = Jobs.Exists(job => IsClosed(job, study, key));
+        return isNews ? [new SchedulerEvent.ReaderApproved(now, study, key)] : [];
+
+        bool HasApproved(StudyProtocol.Answer? answer) => answer?.Readers.Contains(key) == true;
+
+        static bool HasNeverApproved(StudyProtocol.Answer? answer) =>
+            answer is { Readers.IsEmpty: true, Number: FaultNumber.ApprovalPending or FaultNumber.ApprovalRefused };
+    }
+
+    /// <summary>Ends a job. If the job is already ending, this agrees and writes nothing.</summary>
+    public Decision<SchedulerEvent> DecideAbort(string job, string reason, DateTimeOffset now) => Find(job) switch
+    {
+        null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
+        { Stage: JobStage.Waiting, IsToEnd: true } or { Stage: JobStage.Aborted } => Decision<SchedulerEvent>.Accept(),
+        { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.AbortAsked(now, job, reason)),
+        var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
+    };
+
+    /// <summary>Pauses a job. If it is already paused, this agrees and writes nothing.</summary>
+    public Decision<SchedulerEvent> DecidePause(string job, string reason, DateTimeOffset now) => Find(job) switch
+    {
+        null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
+        { Stage: JobStage.Waiting, IsToEnd: true } =>
+            Decision<SchedulerEvent>.Reject($"The job '{job}' is about to end."),
+        { Stage: JobStage.Waiting, IsPaused: true } => Decision<SchedulerEvent>.Accept(),
+        { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobPaused(now, job, reason)),
+        var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
+    };
+
+    /// <summary>Resumes a job. If it is not paused, this agrees and writes nothing.</summary>
+    public Decision<SchedulerEvent> DecideResume(string job, DateTimeOffset now) => Find(job) switch
+    {
+        null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
+        { Stage: JobStage.Waiting, IsPaused: true } =>
+            Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobResumed(now, job)),
+        { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(),
+        var over => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {over.Stage}."),
+    };
+
+    /// <summary>Suspends a hospital. If it is already suspended, this agrees and writes nothing.</summary>
+    public Decision<SchedulerEvent> DecideSuspend(HospitalId hospital, string reason, DateTimeOffset now) =>
+        Suspended.ContainsKey(hospital)
+            ? Decision<SchedulerEvent>.Accept()
+            : Decision<SchedulerEvent>.Accept(new SchedulerEvent.HospitalSuspended(now, hospital, reason));
+
+    /// <summary>Resumes a hospital. If it is not suspended, this agrees and writes nothing.</summary>
+    public Decision<SchedulerEvent> DecideResume(HospitalId hospital, DateTimeOffset now) =>
+        Suspended.ContainsKey(hospital)
+            ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.HospitalResumed(now, hospital))
+            : Decision<SchedulerEvent>.Accept();
+
+    /// <summary>The event that remembers the newer ones of these heads; none if all are known.</summary>
+    /// <param name="heads">Their signatures are checked.</param>
+    public ImmutableArray<SchedulerEvent> DecideWitness(ImmutableArray<SignedLedgerHead> heads, DateTimeOffset now)
+    {
+        var news = heads.RemoveAll(head => !Witness.IsAhead(head));
+        return news.IsEmpty ? [] : [new SchedulerEvent.LedgersWitnessed(now, news)];
+    }
+
+    public SchedulerEvent.Snapshot ToSnapshot(DateTimeOffset now)
+    {
+        var suspended = Suspended.Select(pair => new SchedulerEvent.HospitalSuspended(now, pair.Key, pair.Value));
+        var snapshot = new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
+        return snapshot with { Studies = [.. Proposals] };
+    }
+
+    /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
+    public SchedulerState Apply(SchedulerEvent @event) => @event switch
+    {
+        SchedulerEvent.JobSubmitted e when Find(e.Job) is { } known && known.Stage != JobStage.Waiting =>
+            Change(known with
+            {
+                Signed = e.Signed,
+                SubmittedAt = e.At,
+                Stage = JobStage.Waiting,
+                Reason = "",
+                IsToEnd = false,
+                IsPaused = false,
+                Number = null,
+                Progress = null,
+                UploadBytes = e.UploadBytes,
+                Repeats = known.Repeats + 1,
+            }),
+        SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
+            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false)
+            {
+                GivenStart = e.GivenStart,
+                UploadBytes = e.UploadBytes,
+                Readers = e.Readers,
+                Inherited = e.Inherited,
+                Description = e.Inherited,
+            }),
+        SchedulerEvent.ReaderApproved e => this with { Jobs = Jobs.ConvertAll(job => AddReader(job, e)) },
+        SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
+        SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
+            Change(known with { Reason = e.Reason, IsToEnd = true }),
+        SchedulerEvent.JobPaused e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
+            Change(known with { Reason = e.Reason, IsPaused = true }),
+        SchedulerEvent.JobResumed e when Find(e.Job) is { Stage: JobStage.Waiting, IsPaused: true } known =>
+            Change(known with { Reason = "", IsPaused = false }),
+        SchedulerEvent.ModelDescribed e when Find(e.Job) is { } known =>
+            Change(known with { Description = e.Description }),
+        SchedulerEvent.PatientsAdded e when Find(e.Job) is { } known =>
+            Change(known with { NominalPatients = e.NominalPatients }),
+        SchedulerEvent.StartChosen e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
+            Change(known with { Start = e.Start }),
+        SchedulerEvent.HospitalSuspended e => this with { Suspended = Suspended.SetItem(e.Hospital, e.Reason) },
+        SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
+        SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } known
+            && e.Stage is (JobStage.Done or JobStage.Failed or JobStage.Aborted) =>
+            End(known, e),
+        SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
+        SchedulerEvent.Snapshot e when Jobs.IsEmpty => Restore(e),
+        _ => throw new InvalidOperationException(
+            $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
+    };
+
+    // The hospitals know a job by the hash that its author has signed.
+    private static bool IsSame(SignedJob known, SignedJob again) =>
+        known.Hash == (again with { Author = known.Author }).Hash;
+
+    private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
+    {
+        Jobs = [.. snapshot.Jobs],
+        Proposals = [.. snapshot.Studies],
+        Positions = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
+        Suspended = snapshot.Suspended.ToImmutableSortedDictionary(one => one.Hospital, one => one.Reason),
+        Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
+        LastEndedName = snapshot.LastEnded,
+    };
+
+    private static bool IsClosed(ScheduledJob job, Digest study, Digest key) =>
+        job.Signed.Study == study && !job.Readers.Contains(key);
+
+    private static ScheduledJob AddReader(ScheduledJob job, SchedulerEvent.ReaderApproved approved) =>
+        IsClosed(job, approved.Study, approved.Key) ? job with { Readers = job.Readers.Add(approved.Key) } : job;
+
+    private SchedulerState Add(ScheduledJob job) =>
+        this with { Jobs = Jobs.Add(job), Positions = Positions.Add(job.Name, Jobs.Count) };
+
+    private SchedulerState End(ScheduledJob job, SchedulerEvent.JobEnded end)
+    {
+        var ended = job with
+        {
+            Stage = end.Stage,
+            Reason = end.Reason,
+            Number = end.Number,
+            Progress = end.Progress,
+            Result = end.Result,
+            Model = end.Model,
+            // The hub deletes uploaded weights now. The next submission brings them again.
+            Start = job.GivenStart is null ? job.Start : null,
+            IsToEnd = false,
+            IsPaused = false,
+        };
+        return Change(ended) with { LastEndedName = job.Name };
+    }
+
+    private SchedulerState Change(ScheduledJob job) => this with { Jobs = Jobs.SetItem(Positions[job.Name], job) };
+}

@@ -1,0 +1,157 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>The commands and questions that the <see cref="SchedulerMachine"/> takes, and its answers. They stay within
+/// the process of the leading node.</summary>
+public static class Scheduling
+{
+    /// <summary>A message about a job that the hub must know. Otherwise the answer is <see cref="Refused"/>.</summary>
+    public interface IJobCommand
+    {
+        string Job { get; }
+    }
+
+    /// <summary>Researcher → scheduler. Answered by <see cref="Accepted"/> or <see cref="Refused"/>.</summary>
+    public sealed record Propose(SignedStudy Study);
+
+    /// <summary>Researcher → scheduler. Submits a job, or continues it. Answered like <see cref="Propose"/>.</summary>
+    /// <param name="Where">The path of the job file, for error messages.</param>
+    public sealed record Submit(SignedJob Job, string Where)
+    {
+        /// <summary>Whether the author has the weights that the job names, and uploads them next.</summary>
+        public bool WithWeights { get; init; }
+    }
+
+    /// <summary>Anyone → scheduler. Answered by <see cref="Studies"/>, once the hospitals were asked.</summary>
+    public sealed record StudiesWanted;
+
+    /// <summary>Scheduler → requester. In the order of their proposal.</summary>
+    public sealed record Studies(ImmutableArray<StudyView> All);
+
+    /// <param name="Answers">A hospital without an entry has not answered since the hub's start.</param>
+    /// <param name="Away">The hospitals that could not be asked now. Their answers may be old.</param>
+    public sealed record StudyView(
+        SignedStudy Study, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers,
+        ImmutableArray<HospitalId> Away, DateTimeOffset ProposedAt);
+
+    /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
+    public sealed record DatasetsWanted;
+
+    /// <summary>Scheduler → requester.</summary>
+    /// <param name="Silent">The hospitals that have not listed their datasets since the hub's start.</param>
+    public sealed record Datasets(
+        ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
+
+    /// <summary>Researcher → scheduler. Stores the weights that a job waits for. Answered by
+    /// <see cref="BlobProtocol.Stored"/>, <see cref="BlobProtocol.Failed"/> or <see cref="Refused"/>.</summary>
+    /// <param name="Weights">They have the hash that the job names.</param>
+    public sealed record KeepStart(string Job, Stream Weights) : IJobCommand;
+
+    /// <summary>Researcher → scheduler. The weights of <see cref="KeepStart"/> are stored, so the job may begin.
+    /// Answered like <see cref="Submit"/>.</summary>
+    public sealed record StartKept(string Job) : IJobCommand;
+
+    /// <summary>
+    /// Operator → scheduler. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.
+    /// </summary>
+    public sealed record Abort(string Job, string Reason) : IJobCommand;
+
+    /// <summary>
+    /// Operator → scheduler. Pauses a job. Its open round ends without a sum. Answered like <see cref="Submit"/>.
+    /// </summary>
+    public sealed record Pause(string Job, string Reason) : IJobCommand;
+
+    /// <summary>Operator → scheduler. Continues a paused job. Answered like <see cref="Submit"/>.</summary>
+    public sealed record Resume(string Job) : IJobCommand;
+
+    /// <summary>
+    /// Operator → scheduler. Leaves a hospital out of the rounds. If the reason is null, includes the hospital again.
+    /// Answered like <see cref="Submit"/>.
+    /// </summary>
+    public sealed record Suspend(string Hospital, string? Reason);
+
+    /// <summary>Scheduler → operator. The journal holds the change.</summary>
+    /// <param name="Job">The name of the job, study or hospital.</param>
+    /// <param name="WasNew">False if the command changed nothing.</param>
+    public sealed record Accepted(string Job, bool WasNew)
+    {
+        /// <summary>Why the job cannot begin yet, or which hospitals it leaves out. Else null.</summary>
+        public string? Notice { get; init; }
+    }
+
+    /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
+    public sealed record Refused(ExitCode ExitCode, ImmutableArray<Fault> Faults);
+
+    /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
+    public sealed record ViewWanted;
+
+    /// <summary>Scheduler → requester. The current state of all jobs and hospitals.</summary>
+    public sealed record View(ImmutableArray<JobView> Jobs, ImmutableArray<HospitalView> Hospitals)
+    {
+        /// <summary>How long an open round waits for an absent hospital.</summary>
+        public TimeSpan Patience { get; init; }
+
+        /// <summary>In the order of their proposal.</summary>
+        public ImmutableArray<SignedStudy> Studies { get; init; } = [];
+
+        /// <summary>The reader that the scheduler uses for new studies and jobs.</summary>
+        public RequestReader? Reader { get; init; }
+
+        /// <summary>The newest heads that the hub has seen of the hospitals' privacy ledgers.</summary>
+        public LedgerWitness Ledgers { get; init; } = LedgerWitness.Empty;
+    }
+
+    /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
+    /// its reason names the hospitals that have not approved it.</param>
+    /// <param name="ReadRun">Returns the <see cref="Run"/>. Safe to call from any thread.</param>
+    public sealed record JobView(ScheduledJob Job, JobStage Stage, Func<AnalysisRun?> ReadRun)
+    {
+        /// <summary>Null if this version cannot read the job.</summary>
+        public AnalysisRun? Run => ReadRun();
+
+        /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
+        public JobProgress? Progress { get; init; }
+    }
+
+    /// <param name="LastHeard">Null if the hospital has sent nothing since the hub's start.</param>
+    /// <param name="Suspended">Why the hospital is suspended. Null if it is not.</param>
+    public sealed record HospitalView(
+        HospitalId Hospital, bool IsAttached, DateTimeOffset? LastHeard, string? Suspended)
+    {
+        /// <summary>The version of the hospital's software; empty if it has not connected yet.</summary>
+        public string Version { get; init; } = "";
+    }
+
+    /// <summary>
+    /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by
+    /// <see cref="Refused"/> if there is no such job.
+    /// </summary>
+    public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : IJobCommand;
+
+    /// <summary>Operator → scheduler. Asks for the result of a job that is done. The blob store answers.</summary>
+    public sealed record ResultWanted(string Job) : IJobCommand;
+
+    /// <summary>
+    /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.
+    /// Answered by <see cref="Audited"/> or <see cref="Refused"/>.
+    /// </summary>
+    public sealed record AuditWanted(string Job) : IJobCommand;
+
+    /// <summary>Audit → requester. Every event follows from the events before it.</summary>
+    /// <param name="Links">The links of the <see cref="AuditChain"/>: index r holds the link of round r.</param>
+    public sealed record Audited(ImmutableArray<Digest> Links);
+
+    /// <summary>
+    /// Anyone → scheduler. Answered by <see cref="Ended"/> as soon as all jobs have ended.
+    /// </summary>
+    public sealed record WhenEnded;
+
+    /// <summary>Scheduler → requester. How the last job ended.</summary>
+    public sealed record Ended(JobStage Stage, string Reason);
+}

@@ -1,0 +1,283 @@
+using System.Collections.Immutable;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Machines;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+using static FedActors.Core.Studies.StudyProtocol;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// The hub's half of the <see cref="StudyProtocol"/>. It asks a hospital each second while something waits for that
+/// hospital, and asks all hospitals when a person wants to know. An idle hub asks nothing. The answers are in memory
+/// only, because the hospitals keep the decisions.
+/// </summary>
+internal sealed class StudyRelay(SchedulerMachine scheduler)
+{
+    /// <summary>The timer's message: ask again.</summary>
+    public sealed record Poll;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    // A person gets the answers that have come by then.
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(4);
+
+    // A question or its answer can get lost.
+    private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<HospitalId, Partner> _partners = [];
+    private readonly List<WaitingPerson> _waiting = [];
+    private long _questions;
+    private bool _isPolling;
+
+    private IHospitalView Hospitals => scheduler.Hub.Hospitals;
+
+    private ReactionBuilder Effects => scheduler.Effects;
+
+    /// <summary>Forgets the answers about a study or a job, and asks its hospitals.</summary>
+    public void AskAnew(Digest request, SignedStudy study)
+    {
+        foreach (var partner in _partners.Values)
+            partner.Answers.Remove(request);
+        foreach (var hospital in study.Plan.Hospitals.Where(IsAttached))
+            Ask(hospital).FirstCurrent[request] = _questions;
+        KeepPolling();
+    }
+
+    /// <summary>Each hospital's answer about the job. If it has none, its refusal of the study counts.</summary>
+    public Consent GetConsent(ScheduledJob job)
+    {
+        var study = scheduler.State.FindStudy(job.Signed.Study)!;
+        var answers = ImmutableDictionary.CreateBuilder<HospitalId, Answer>();
+        foreach (var hospital in study.Plan.Hospitals)
+        {
+            var known = FindPartner(hospital).Answers;
+            if (known.TryGetValue(job.Signed.Hash, out var answer))
+                answers[hospital] = answer;
+            else if (known.GetValueOrDefault(study.Hash) is { Verdict: not Verdict.Approved } aboutStudy
+                && FindPartner(hospital).Unknown.Contains(study.Hash))
+                answers[hospital] = aboutStudy;
+        }
+        return new Consent(study.Plan.Hospitals, answers.ToImmutable());
+    }
+
+    /// <summary>Asks the hospitals, and then tells a person about the studies.</summary>
+    public void ShowStudies(Peer asker)
+    {
+        var hospitals = scheduler.State.Studies.SelectMany(study => study.Plan.Hospitals).Distinct().Where(IsAttached);
+        var awaited = hospitals.ToDictionary(hospital => hospital, hospital => Ask(hospital).Asked);
+        AddWaiting(new WaitingPerson(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: false));
+    }
+
+    /// <summary>Asks the hospitals, and then tells a person about the datasets.</summary>
+    public void ShowDatasets(Peer asker)
+    {
+        var awaited = Hospitals.Members.Where(IsAttached).ToDictionary(hospital => hospital, _ => 0L);
+        foreach (var hospital in awaited.Keys)
+            Effects.Tell(hospital, new DatasetsWanted());
+        AddWaiting(new WaitingPerson(asker, scheduler.Now + LongestWait, awaited, WantsDatasets: true));
+    }
+
+    public void OnAnswered(Answered answered)
+    {
+        var hospital = answered.Hospital;
+        var partner = FindPartner(hospital);
+        var requests = ListRequests(hospital);
+        var hasRelayed = false;
+        foreach (var answer in answered.Answers.Where(answer => requests.ContainsKey(answer.Request)))
+        {
+            if (answer.Verdict == Verdict.Unknown)
+                hasRelayed |= Relay(hospital, answer.Request, requests[answer.Request]);
+            else if (answered.Number == 0 || answered.Number >= partner.FirstCurrent.GetValueOrDefault(answer.Request))
+                partner.Remember(answer, isKept: answered.Number > 0);
+            if (requests[answer.Request] is StudyRelayed { Study: var study })
+                ApproveReaders(study);
+        }
+        if (answered.Number == partner.Asked)
+            partner.AwaitedSince = null;
+        // After a relay, only the answer to the last question says what the hospital has kept.
+        if (hasRelayed)
+            Ask(hospital);
+        else if (answered.Number == partner.Asked || answered.Answers.All(answer => answer.Verdict != Verdict.Unknown))
+            MarkAnswered(hospital, person => !person.WantsDatasets && answered.Number >= person.Awaited[hospital]);
+    }
+
+    public void OnDatasets(DatasetsListed listed)
+    {
+        FindPartner(listed.Hospital).Datasets = listed.Datasets;
+        MarkAnswered(listed.Hospital, person => person.WantsDatasets);
+    }
+
+    public void OnPoll()
+    {
+        _isPolling = false;
+        AnswerPeople();
+        var awaited = ListAwaited();
+        foreach (var hospital in awaited.Where(IsAttached))
+        {
+            var partner = FindPartner(hospital);
+            if (scheduler.Now - partner.AwaitedSince < RepeatAfter)
+                continue;
+            partner.Relayed.Clear();
+            Ask(hospital);
+        }
+        if (awaited.Count > 0 || _waiting.Count > 0 || scheduler.Unfinished.Any())
+            KeepPolling();
+    }
+
+    public void KeepPolling()
+    {
+        if (!_isPolling)
+            Effects.StartTimer(new Poll(), PollInterval);
+        _isPolling = true;
+    }
+
+    private void ApproveReaders(SignedStudy study)
+    {
+        var answers = study.Plan.Hospitals
+            .Select(hospital => FindPartner(hospital).Answers.GetValueOrDefault(study.Hash)).ToList();
+        foreach (var person in MemberKey.ListPeople(study.Plan, scheduler.Hub.Identity.Roster))
+            scheduler.Record(scheduler.State.DecideReader(study.Hash, person.Key, answers, scheduler.Now));
+    }
+
+    // A running job needs no questions: the hospitals answer its offers. But a hospital must have got the job.
+    private SortedSet<HospitalId> ListAwaited()
+    {
+        var awaited = new SortedSet<HospitalId>();
+        foreach (var study in scheduler.State.Studies.Where(study => !study.Plan.HasEnded(scheduler.Now)))
+            awaited.UnionWith(study.Plan.Hospitals.Where(hospital => !FindPartner(hospital).Has(study.Hash)));
+        foreach (var launcher in scheduler.Unfinished.Where(launcher => !launcher.Job.IsPaused))
+        {
+            var signed = launcher.Job.Signed;
+            var hospitals = scheduler.State.FindStudy(signed.Study)!.Plan.Hospitals;
+            awaited.UnionWith(
+                hospitals.Where(hospital => !launcher.IsActive || !FindPartner(hospital).Has(signed.Hash)));
+        }
+        awaited.IntersectWith(Hospitals.Members);
+        return awaited;
+    }
+
+    // The message that relays each request, by the request's hash.
+    private OrderedDictionary<Digest, StudyProtocol.IQuestion> ListRequests(HospitalId hospital)
+    {
+        var requests = new OrderedDictionary<Digest, StudyProtocol.IQuestion>();
+        foreach (var study in scheduler.State.Studies.Where(study => study.Plan.Hospitals.Contains(hospital)))
+            requests[study.Hash] = new StudyRelayed(study);
+        foreach (var job in scheduler.Unfinished.Select(launcher => launcher.Job.Signed))
+        {
+            if (requests.ContainsKey(job.Study))
+                requests[job.Hash] = new JobRelayed(job);
+        }
+        return requests;
+    }
+
+    private Partner Ask(HospitalId hospital)
+    {
+        var partner = FindPartner(hospital);
+        partner.Asked = ++_questions;
+        partner.AwaitedSince = scheduler.Now;
+        Effects.Tell(hospital, new AnswersWanted(partner.Asked, [.. ListRequests(hospital).Keys]));
+        return partner;
+    }
+
+    // A hospital that does not keep a request says Unknown again. So each request is relayed once between two polls.
+    private bool Relay(HospitalId hospital, Digest request, StudyProtocol.IQuestion relayed)
+    {
+        var partner = FindPartner(hospital);
+        if (partner.Unknown.Add(request))
+            partner.Answers.Remove(request);
+        if (partner.Answers.GetValueOrDefault(request)?.IsFinal == true || !partner.Relayed.Add(request))
+            return false;
+        Effects.Tell(hospital, relayed);
+        KeepPolling();
+        return true;
+    }
+
+    private void AddWaiting(WaitingPerson person)
+    {
+        _waiting.Add(person);
+        AnswerPeople();
+        KeepPolling();
+    }
+
+    private void MarkAnswered(HospitalId hospital, Func<WaitingPerson, bool> isAnswered)
+    {
+        foreach (var person in _waiting.Where(person => person.Awaited.ContainsKey(hospital) && isAnswered(person)))
+            person.Awaited.Remove(hospital);
+        AnswerPeople();
+    }
+
+    private void AnswerPeople()
+    {
+        foreach (var person in _waiting.Where(one => one.Awaited.Count == 0 || one.Until <= scheduler.Now).ToArray())
+        {
+            _waiting.Remove(person);
+            Effects.Send(person.Asker, person.WantsDatasets ? DescribeDatasets() : DescribeStudies());
+        }
+    }
+
+    private Scheduling.Datasets DescribeDatasets()
+    {
+        var known = Hospitals.Members.Where(hospital => FindPartner(hospital).Datasets is not null).ToImmutableArray();
+        var lists = known.Select(hospital => new DatasetsListed(hospital, FindPartner(hospital).Datasets!.Value));
+        return new Scheduling.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
+    }
+
+    private Scheduling.Studies DescribeStudies() => new([.. scheduler.State.Proposals.Select(Describe)]);
+
+    private Scheduling.StudyView Describe(SchedulerEvent.StudyProposed proposal)
+    {
+        var study = proposal.Study;
+        var answered = study.Plan.Hospitals.Where(hospital => FindPartner(hospital).Answers.ContainsKey(study.Hash));
+        var answers = answered.ToImmutableDictionary(
+            hospital => hospital, hospital => _partners[hospital].Answers[study.Hash]);
+        return new Scheduling.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached), proposal.At);
+    }
+
+    // A suspended hospital gets no message either.
+    private bool IsAttached(HospitalId hospital) =>
+        Hospitals.Members.Contains(hospital) && Hospitals.ExplainAbsence(hospital) is null;
+
+    private Partner FindPartner(HospitalId hospital) =>
+        _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new Partner());
+
+    /// <summary>A person who waits for new answers.</summary>
+    /// <param name="Awaited">The number of the question that each hospital still has to answer.</param>
+    private sealed record WaitingPerson(
+        Peer Asker, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
+
+    /// <summary>What one hospital was asked, and what it has said.</summary>
+    private sealed class Partner
+    {
+        public Dictionary<Digest, Answer> Answers { get; } = [];
+
+        /// <summary>The requests that the hospital has not kept.</summary>
+        public HashSet<Digest> Unknown { get; } = [];
+
+        public HashSet<Digest> Relayed { get; } = [];
+
+        /// <summary>The number of the first question whose answer about a request is not out of date.</summary>
+        public Dictionary<Digest, long> FirstCurrent { get; } = [];
+
+        /// <summary>The number of the last question.</summary>
+        public long Asked { get; set; }
+
+        /// <summary>Null if the last question is answered.</summary>
+        public DateTimeOffset? AwaitedSince { get; set; }
+
+        public ImmutableArray<OfferedDataset>? Datasets { get; set; }
+
+        /// <summary>Whether the hospital has kept the request, or has refused it for good.</summary>
+        public bool Has(Digest request) =>
+            Answers.TryGetValue(request, out var answer) && (answer.IsFinal || !Unknown.Contains(request));
+
+        public void Remember(Answer answer, bool isKept)
+        {
+            Answers[answer.Request] = answer with { Reason = PeerText.Safe(answer.Reason) };
+            if (isKept)
+                Unknown.Remove(answer.Request);
+        }
+    }
+}

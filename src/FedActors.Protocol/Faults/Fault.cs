@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Protocol.Faults;
+
+/// <summary>
+/// One error that a person can fix: its number, what happened, where, and what to do. The texts can contain files,
+/// lines, keys, hospitals and the rejected value. They never contain an update, a secret key or a patient's row.
+/// </summary>
+/// <param name="Number">The number of the error's section in <c>docs/errors.md</c>.</param>
+/// <param name="What">What happened, in one or two sentences.</param>
+/// <param name="Where">A file with a line, a key, a hospital or a round. Empty if the error has no place.</param>
+/// <param name="Fix">What to do, in one or two sentences.</param>
+public sealed record Fault(FaultNumber Number, string What, string Where, string Fix)
+{
+    /// <summary>Whether a text looks like a part of a connection string, or like an address with a login. No fault may
+    /// repeat such a text.</summary>
+    public static bool MayHoldPassword(string text) => text.AsSpan().ContainsAny('@', '=');
+
+    public string Code => Number.Code();
+
+    public override string ToString() =>
+        Where.Length == 0 ? $"{Code}: {What} {Fix}" : $"{Code}: {What} ({Where}) {Fix}";
+}
+
+/// <summary>Stops an operation because of errors that the user can fix. Contains all errors that were found.</summary>
+public sealed class FaultException : Exception
+{
+    public FaultException(params IEnumerable<Fault> faults) : this(ExitCode.BadInput, faults) { }
+
+    public FaultException(ExitCode exitCode, params IEnumerable<Fault> faults)
+        : base(string.Join(Environment.NewLine, faults.Select(fault => fault.ToString())))
+    {
+        ExitCode = exitCode;
+        Faults = [.. faults];
+    }
+
+    public ImmutableArray<Fault> Faults { get; }
+
+    /// <summary>The exit code of the program.</summary>
+    public ExitCode ExitCode { get; }
+}
+
+/// <summary>Exit codes of both programs. Never change them: scripts depend on them.</summary>
+public enum ExitCode
+{
+    Done = 0,
+    Failed = 1,
+    Refused = 2,
+    NotReady = 3,
+    BadInput = 4,
+    CannotConnect = 5,
+    VerificationFailed = 6,
+}

@@ -1,0 +1,7 @@
+namespace FedActors.Protocol.Identity;
+
+/// <summary>
+/// A person whom the federation's office has admitted. The private key stays on the person's machine.
+/// </summary>
+/// <param name="Name">A plain name. No other member has it.</param>
+public sealed record Person(string Name, Role Role, SitePublicKey Key);

@@ -1,0 +1,17 @@
+namespace FedActors.Protocol.Identity;
+
+/// <summary>What a member of a federation is. The numbers are frozen, because journals hold them.</summary>
+public enum Role
+{
+    Hub = 1,
+    Hospital = 2,
+
+    /// <summary>Sees the datasets, proposes studies, and runs and reads the jobs of her own studies.</summary>
+    Researcher = 3,
+
+    /// <summary>Controls jobs and hospitals, and reads no results.</summary>
+    Operator = 4,
+
+    /// <summary>Reads who did what.</summary>
+    Auditor = 5,
+}

@@ -1,0 +1,11 @@
+using System.Reflection;
+
+namespace FedActors.Protocol.Identity;
+
+/// <summary>The version of this software.</summary>
+public static class SoftwareVersion
+{
+    /// <summary>Without the commit, such as "2.0.0".</summary>
+    public static string Text { get; } = typeof(SoftwareVersion).Assembly
+        .GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
+}

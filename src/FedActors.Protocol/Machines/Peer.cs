@@ -1,0 +1,22 @@
+namespace FedActors.Protocol.Machines;
+
+/// <summary>The sender or receiver of a message. A host adds its own kind of peer for senders that have no name here.
+/// A machine can only compare those and reply to them.</summary>
+public abstract record Peer
+{
+    /// <summary>Messages to this peer are dropped.</summary>
+    public static Peer Nobody { get; } = new Role(nameof(Nobody));
+
+    public static Peer Self { get; } = new Role(nameof(Self));
+
+    public static Peer Parent { get; } = new Role(nameof(Parent));
+
+    /// <summary>The hub's store of models, results and running sums.</summary>
+    public static Peer Blobs { get; } = new Role(nameof(Blobs));
+
+    /// <summary>An actor that this machine has started.</summary>
+    /// <param name="Name">A valid name of an actor. No two living children have the same name.</param>
+    public sealed record Child(string Name) : Peer;
+
+    private sealed record Role(string Name) : Peer;
+}

@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Protocol.Messages;
+
+/// <summary>
+/// JobScheduler ↔ HospitalAgent. The hub relays what people have signed, and asks what the hospital has decided.
+/// <code>
+///   scheduler                                hospital
+///      │ ── AnswersWanted ─────────────────▶ │   while a job waits, and when a person asks
+///      │ ◀────────────────────── Answered ── │
+///      │ ── StudyRelayed, JobRelayed ──────▶ │   if the answer was Unknown
+///      │ ◀────────────────────── Answered ── │   only if the hospital does not keep it
+///      │ ── DatasetsWanted ────────────────▶ │
+///      │ ◀──────────────── DatasetsListed ── │
+/// </code>
+/// The answers only help the hub to plan. A hospital checks each offer against its own records, so a hub gains nothing
+/// by inventing an answer. No answer depends on patients.
+/// </summary>
+public static class StudyProtocol
+{
+    public interface IQuestion : IWireMessage;
+
+    /// <summary>Scheduler → hospital.</summary>
+    /// <param name="Number">The answer repeats it, so that the hub can tell a new answer from an old one.</param>
+    /// <param name="Requests">The hashes of studies, and then of unfinished jobs in the order of their
+    /// submission.</param>
+    public sealed record AnswersWanted(long Number, ImmutableArray<Digest> Requests) : IQuestion;
+
+    /// <summary>Hospital → scheduler.</summary>
+    /// <param name="Number">That of the question; 0 in reply to a relayed study or job.</param>
+    public sealed record Answered(HospitalId Hospital, long Number, ImmutableArray<Answer> Answers) : IFromHospital;
+
+    /// <summary>Scheduler → hospital. For the data officer's inbox.</summary>
+    public sealed record StudyRelayed(SignedStudy Study) : IQuestion;
+
+    /// <summary>Scheduler → hospital.</summary>
+    public sealed record JobRelayed(SignedJob Job) : IQuestion;
+
+    /// <summary>Scheduler → hospital.</summary>
+    public sealed record DatasetsWanted : IQuestion;
+
+    /// <summary>Hospital → scheduler. Dictionaries are public within the federation.</summary>
+    public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital;
+
+    /// <summary>A dataset of a hospital, with its dictionary.</summary>
+    public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> Columns);
+
+    /// <summary>What a hospital says about one study or job.</summary>
+    /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
+    public sealed record Answer(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
+    {
+        /// <summary>Whether each sum of the job must hold all hospitals of the study.</summary>
+        public bool NeedsAll { get; init; }
+
+        /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.
+        /// </summary>
+        public ImmutableArray<Digest> Readers { get; init; } = [];
+
+        /// <summary>Whether only a new decision or a new request can change the answer.</summary>
+        public bool IsFinal => Verdict is Verdict.Refused or Verdict.Withdrawn or Verdict.Ended;
+
+        public override string ToString() => Number is { } number ? $"{number.Code()}: {Reason}" : Reason;
+    }
+}

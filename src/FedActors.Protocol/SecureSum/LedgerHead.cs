@@ -1,0 +1,40 @@
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>The state of a ledger: its last record and the total that was granted. Hospitals send it with every
+/// release, and witnesses keep it.</summary>
+/// <param name="Sequence">Number of the last record, from 0.</param>
+/// <param name="Hash">SHA-256 of the last record. It also covers all earlier records, because they are chained.</param>
+/// <param name="Spent">Total of all jobs that were ever granted.</param>
+public readonly record struct LedgerHead(long Sequence, Digest Hash, PrivacyBudget Spent)
+{
+    /// <summary>The form that <c>privacy reconcile --witness</c> reads.</summary>
+    public override string ToString() =>
+        $"{Sequence}:{Hash}:{NumberText.Of(Spent.Epsilon)}:{NumberText.Of(Spent.Delta)}";
+}
+
+/// <summary>The head of a hospital's ledger, signed by the hospital.</summary>
+public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerHead Head, Signature Signature)
+{
+    /// <summary>The most characters in a scope.</summary>
+    public const int LongestScope = 200;
+
+    /// <summary>Signs the head of <paramref name="hospital"/>'s ledger for <paramref name="scope"/>.</summary>
+    public static SignedLedgerHead By(SiteKey key, HospitalId hospital, string scope, LedgerHead head) =>
+        new(hospital, scope, head, key.Sign(Statement(hospital, scope, head)));
+
+    /// <summary>Whether this head has a possible scope and was signed with <paramref name="key"/>.</summary>
+    public bool IsSignedBy(SitePublicKey key) =>
+        Scope.Length <= LongestScope && key.Verifies(Statement(Hospital, Scope, Head), Signature);
+
+    /// <summary>Writes the hash of this head and its signature into a message that contains the head.</summary>
+    internal void WriteTo(CanonicalWriter writer) =>
+        writer.Digest(Statement(Hospital, Scope, Head)).Bytes(Signature.Span);
+
+    private static Digest Statement(HospitalId hospital, string scope, LedgerHead head) =>
+        new CanonicalWriter("FA/ledger-head/v1").Hospital(hospital).Text(scope)
+            .Int64(head.Sequence).Digest(head.Hash).Double(head.Spent.Epsilon).Double(head.Spent.Delta).Seal();
+}

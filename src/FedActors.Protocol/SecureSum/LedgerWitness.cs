@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>
+/// Remembers the newest signed ledger head of each hospital. The hub and the hospitals each keep a witness. They send a
+/// hospital its own newest head, so that it can detect an old copy of its ledger. Older heads are ignored. Immutable.
+/// </summary>
+public sealed class LedgerWitness
+{
+    /// <summary>Largest number of hospitals that one hospital watches. See <see cref="Watched"/>.</summary>
+    public const int MostWatched = 32;
+
+    /// <summary>A witness remembers this many ledgers of one hospital, and ignores further ones. Otherwise a hospital
+    /// could fill the journals of all others.</summary>
+    public const int MostScopes = 32;
+
+    private readonly ImmutableDictionary<HospitalId, ImmutableList<SignedLedgerHead>> _newest;
+
+    private LedgerWitness(ImmutableDictionary<HospitalId, ImmutableList<SignedLedgerHead>> newest) => _newest = newest;
+
+    /// <summary>A witness without any heads.</summary>
+    public static LedgerWitness Empty { get; } = new([]);
+
+    /// <summary>
+    /// The hospitals whose heads a hospital remembers if sums are plain. In a small federation these are all others. In
+    /// a large one they are the next hospitals in the roster, so that messages and storage grow with the number of
+    /// hospitals and not with its square.
+    /// </summary>
+    /// <param name="roster">Sorted by id.</param>
+    public static ImmutableArray<HospitalId> Watched(HospitalId by, ImmutableArray<HospitalId> roster)
+    {
+        var (own, count) = (roster.BinarySearch(by), Math.Min(MostWatched, roster.Length - 1));
+        return own < 0 ? [] : [.. Enumerable.Range(own + 1, count).Select(index => roster[index % roster.Length])];
+    }
+
+    /// <summary>All heads of one hospital.</summary>
+    public ImmutableList<SignedLedgerHead> Of(HospitalId hospital) => _newest.GetValueOrDefault(hospital, []);
+
+    /// <summary>All heads of these hospitals.</summary>
+    public ImmutableArray<SignedLedgerHead> Of(ImmutableArray<HospitalId> hospitals) =>
+        _newest.IsEmpty ? [] : [.. hospitals.Distinct().SelectMany(Of)];
+
+    /// <summary>All heads, sorted by hospital.</summary>
+    public ImmutableArray<SignedLedgerHead> ListAll() => Of([.. _newest.Keys.Order()]);
+
+    /// <summary>
+    /// Selects the new heads: later than the known ones and signed by their hospitals. Two different heads at the same
+    /// record mean that a ledger was forked. The first one is kept, so that the hospital can see it.
+    /// </summary>
+    public ImmutableArray<SignedLedgerHead> NewsIn(ImmutableArray<SignedLedgerHead> heads, Roster roster) =>
+        [.. heads.Where(head => IsAhead(head) && roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key))];
+
+    /// <summary>Adds heads whose signatures were already checked. Ignores heads that are not later than the known ones.
+    /// </summary>
+    public LedgerWitness Remember(params IEnumerable<SignedLedgerHead> heads) => heads.Aggregate(this, (known, head) =>
+        known.IsAhead(head) ? known.With(head) : known);
+
+    /// <summary>
+    /// The known head that contradicts the head that a hospital shows: a later head of the same ledger, or a different
+    /// one at the same record. If the hospital shows none, every known head contradicts it. Null if there is no
+    /// contradiction.
+    /// </summary>
+    public SignedLedgerHead? Against(HospitalId hospital, SignedLedgerHead? shown)
+    {
+        if (shown is null)
+            return Of(hospital).FirstOrDefault();
+        return Find(hospital, shown.Scope) is { } known
+            && (known.Head.Sequence > shown.Head.Sequence
+                || (known.Head.Sequence == shown.Head.Sequence && known.Head.Hash != shown.Head.Hash))
+            ? known
+            : null;
+    }
+
+    private SignedLedgerHead? Find(HospitalId hospital, string scope) => Of(hospital).Find(head => head.Scope == scope);
+
+    /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
+    public bool IsAhead(SignedLedgerHead head) => Find(head.Hospital, head.Scope) is { } known
+        ? known.Head.Sequence < head.Head.Sequence
+        : Of(head.Hospital).Count < MostScopes;
+
+    private LedgerWitness With(SignedLedgerHead head) =>
+        new(_newest.SetItem(head.Hospital, Of(head.Hospital).RemoveAll(old => old.Scope == head.Scope).Add(head)));
+}

@@ -1,0 +1,62 @@
+namespace FedActors.Protocol.SecureSum;
+
+//  Thresholds
+//      Computes how many hospitals must agree before a sum is opened. This depends on the number of invited hospitals,
+//      and on how many of them may collude with the hub.
+//  Source:   Bonawitz et al., CCS 2017, active adversary: 2q > n + n_c,
+//            one threshold for signatures and shares (t = q).
+//  Numbers:  n_c = max(1, ceil(n/3) - 1) unless the policy says more; q = floor((n + n_c)/2) + 1; least survivors =
+//            max(3, n_c + 2, q, policy).
+//  Proof:    Thresholds.md
+
+/// <summary>The thresholds of a round. Every hospital computes them itself and refuses weaker ones.</summary>
+/// <param name="Hospitals">Invited hospitals: n.</param>
+/// <param name="Corrupt">Hospitals that may collude with the hub: n_c.</param>
+/// <param name="Quorum">Needed signatures on the survivor set, and needed shares to recover a secret: q = t.</param>
+/// <param name="MinSurvivors">The least number of masked updates for a sum.</param>
+public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinSurvivors)
+{
+    /// <summary>The least number of hospitals. With fewer, a sum does not hide single updates.</summary>
+    public const int LeastHospitals = 3;
+
+    /// <summary>Hospitals that may drop out before the survivors are fixed without preventing a sum.</summary>
+    public int ToleratedDropouts => Hospitals - MinSurvivors;
+
+    /// <summary>The default for <paramref name="hospitals"/>.</summary>
+    public static int DefaultCorrupt(int hospitals) => Math.Max(1, (hospitals + 2) / 3 - 1);
+
+    /// <summary>The thresholds for a cohort.</summary>
+    /// <param name="hospitals">At least 3.</param>
+    /// <param name="corrupt">1 to hospitals - 2; null for the default.</param>
+    /// <param name="minSurvivors">The policy's floor, at most <paramref name="hospitals"/>.</param>
+    /// <exception cref="ArgumentOutOfRangeException">A number is out of its range.</exception>
+    public static Thresholds For(int hospitals, int? corrupt = null, int minSurvivors = LeastHospitals)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(hospitals, LeastHospitals);
+        var c = corrupt ?? DefaultCorrupt(hospitals);
+        ArgumentOutOfRangeException.ThrowIfLessThan(c, 1, nameof(corrupt));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(c, hospitals - 2, nameof(corrupt));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(minSurvivors, hospitals);
+        var quorum = (hospitals + c) / 2 + 1;
+        return new Thresholds(hospitals, c, quorum,
+            Math.Max(Math.Max(LeastHospitals, c + 2), Math.Max(quorum, minSurvivors)));
+    }
+
+    /// <summary>The thresholds of a round whose sum needs at least <paramref name="least"/> hospitals. A cohort that is
+    /// too small gets thresholds that no session accepts.</summary>
+    public static Thresholds Choose(int invited, int least)
+    {
+        if (invited < LeastHospitals || invited < least)
+            return new Thresholds(invited, Corrupt: 0, Quorum: invited, MinSurvivors: Math.Max(invited, least));
+        return For(invited, minSurvivors: least);
+    }
+
+    /// <summary>
+    /// Whether these thresholds can be met and are at least as strong as <paramref name="own"/>, for the same number of
+    /// hospitals.
+    /// </summary>
+    public bool AtLeast(Thresholds own) =>
+        Hospitals == own.Hospitals && Corrupt >= own.Corrupt && Quorum >= own.Quorum && MinSurvivors >= own.MinSurvivors
+        && MinSurvivors >= Quorum && MinSurvivors >= Corrupt + 2 && 2 * Quorum > Hospitals + Corrupt
+        && MinSurvivors <= Hospitals;
+}

@@ -1,0 +1,51 @@
+namespace FedActors.Protocol.Settings;
+
+/// <summary>
+/// Marks a property of a record of settings as a key in the job file. This is the only description of the setting. The reader of
+/// job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
+/// </summary>
+/// <param name="meaning">The documentation for people who write job files.</param>
+[AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property)]
+public sealed class SettingAttribute(string meaning) : Attribute
+{
+    /// <summary>One day in seconds.</summary>
+    public const double Day = 24 * 60 * 60;
+
+    /// <summary>The largest weight of earlier rounds. With a weight of 1, their effect would never fade.</summary>
+    public const double BelowOne = 1 - 1e-9;
+
+    public string Meaning { get; } = meaning;
+
+    /// <summary>The key, if it differs from the property's name. By default <c>LocalSteps</c> has the key
+    /// <c>local-steps</c>.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The default, as a job file writes it. Null: the property declares its default.</summary>
+    public string? Default { get; init; }
+
+    /// <summary>A value for the documentation, if the setting has no default.</summary>
+    public string? Example { get; init; }
+
+    /// <summary>Smallest value of a number, or of a duration in seconds.</summary>
+    public double Minimum { get; init; }
+
+    /// <summary>Largest value of a number, or of a duration in seconds.</summary>
+    public double Maximum { get; init; } = double.MaxValue;
+
+    /// <summary>A word that can replace the number. The reader returns null or 0 for it.</summary>
+    public string? Word { get; init; }
+
+    /// <summary>The only allowed numbers. If empty, all numbers from <see cref="Minimum"/> to <see cref="Maximum"/> are
+    /// allowed.</summary>
+    public int[] Only { get; init; } = [];
+
+    /// <summary>The section of the job file, if it is not that of the property's record.</summary>
+    public string? Section { get; init; }
+
+    /// <summary>The only value of the section's <c>kind</c> that has this key; null if all kinds have it.</summary>
+    public string? OnlyFor { get; init; }
+
+    /// <summary>Whether the setting may hold this number. 0 stands for the <see cref="Word"/>.</summary>
+    public bool Allows(double number) => number == 0 && Word is not null
+        || (Only.Length > 0 ? Only.Contains((int)number) : number >= Minimum && number <= Maximum);
+}

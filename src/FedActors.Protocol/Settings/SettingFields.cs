@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using System.Reflection;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Protocol.Settings;
+
+/// <summary>Lists the properties of a record of settings. The constructor's properties come first, then the others in
+/// the order of their declaration.</summary>
+public static class SettingFields
+{
+    public static ImmutableArray<SettingField> Of(Type record)
+    {
+        var parameters = ConstructorOf(record).GetParameters();
+        var ofConstructor = parameters.Select(parameter => new SettingField(
+            record.GetProperty(parameter.Name!)!, parameter.GetCustomAttribute<SettingAttribute>(), parameter));
+        var others = record.GetProperties()
+            .Where(property => property.CanWrite && parameters.All(parameter => parameter.Name != property.Name))
+            .OrderBy(property => property.MetadataToken)
+            .Select(property => new SettingField(property, property.GetCustomAttribute<SettingAttribute>(), null));
+        return [.. ofConstructor, .. others];
+    }
+
+    /// <summary>The constructor with all of the record's declared parameters.</summary>
+    public static ConstructorInfo ConstructorOf(Type record) =>
+        record.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
+}
+
+/// <param name="Setting">Null if the property is not a key in the job file.</param>
+/// <param name="Parameter">Null if the property is not a constructor parameter.</param>
+public sealed record SettingField(PropertyInfo Property, SettingAttribute? Setting, ParameterInfo? Parameter)
+{
+    /// <summary>The key in the job file.</summary>
+    public string Key => Setting?.Key ?? EnumText.Of(Property.Name);
+}

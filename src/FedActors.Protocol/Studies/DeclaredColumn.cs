@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+
+namespace FedActors.Protocol.Studies;
+
+public enum ColumnType { Number = 1, Category = 2, Boolean = 3, File = 4 }
+
+/// <summary>One entry of a dictionary. A consortium agrees on it once, and it is public.</summary>
+public sealed record DeclaredColumn(string Name, ColumnType Type)
+{
+    /// <summary>For a number: jobs may cut the column at multiples of this. Null: they cannot cut it.</summary>
+    public double? Step { get; init; }
+
+    /// <summary>For a category: its values. The first is the reference.</summary>
+    public ImmutableArray<string> Values { get; init; } = [];
+
+    public string Unit { get; init; } = "";
+
+    /// <summary>What the column means, for people.</summary>
+    public string Label { get; init; } = "";
+
+    /// <summary>For a number: the smallest possible value. Null: there is no limit.</summary>
+    public double? Minimum { get; init; }
+
+    /// <summary>For a number: the largest possible value. Null: there is no limit.</summary>
+    public double? Maximum { get; init; }
+
+    /// <summary>The codes that stand for a missing value. An empty cell is always missing.</summary>
+    public ImmutableArray<string> Missing { get; init; } = [];
+
+    /// <summary>Whether the name stands for many columns, as <c>f*</c> does.</summary>
+    public bool IsPattern => Name.Contains('*', StringComparison.Ordinal);
+
+    /// <summary>The keys in which two declarations differ. A label changes no result, so it may differ.</summary>
+    public IEnumerable<string> ListDifferences(DeclaredColumn other) =>
+        ListKeys().Except(other.ListKeys()).Select(key => key.Key);
+
+    public override string ToString() => $"{Name}: "
+        + string.Join(", ", ListKeys().Where(key => key.Value.Length > 0).Select(key => $"{key.Key} {key.Value}"));
+
+    private OrderedDictionary<string, string> ListKeys() => new()
+    {
+        ["type"] = EnumText.Of(Type),
+        ["unit"] = Unit,
+        ["minimum"] = $"{Minimum:R}",
+        ["maximum"] = $"{Maximum:R}",
+        ["step"] = $"{Step:R}",
+        ["values"] = string.Join('\n', Values),
+        ["missing"] = string.Join('\n', Missing.Order(StringComparer.Ordinal)),
+    };
+}

@@ -1,0 +1,48 @@
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>What a hospital says about a result. The numbers are frozen, because signatures cover them.</summary>
+public enum ResultVerdict
+{
+    /// <summary>The hospital signs nothing.</summary>
+    Unsigned = 1,
+
+    /// <summary>The hospital computed the same result and the same model from the job's secure sums.</summary>
+    Computed = 2,
+
+    /// <summary>The hospital took part in secure sums, but it did not see the last one.</summary>
+    MissedLastSum = 4,
+
+    /// <summary>The hospital computed another result or another model.</summary>
+    Differs = 5,
+}
+
+/// <summary>One hospital's answer to a <see cref="ResultClaim"/>.</summary>
+/// <param name="Detail">Why the hospital signs nothing, or where its own result differs. Else empty.</param>
+/// <param name="Link">The link of this signature in the hospital's release record. So others keep that record's head.
+/// </param>
+public sealed record ResultAnswer(
+    HospitalId Hospital, ResultVerdict Verdict, string Detail, Digest Link, Signature Signature)
+{
+    public static ResultAnswer WithoutSignature(HospitalId hospital, string reason) =>
+        new(hospital, ResultVerdict.Unsigned, reason, Link: default, Signature: default);
+
+    /// <summary>Says in words what a verdict attests. The hospital is the subject of the sentence.</summary>
+    public static string Describe(ResultVerdict verdict) => verdict switch
+    {
+        ResultVerdict.Computed => "computed this result",
+        ResultVerdict.MissedLastSum => "took part, and could not check the result, because it missed the last sum",
+        ResultVerdict.Differs => "computed another result than the hub",
+        _ => "has not signed",
+    };
+
+    public ResultAnswer Sign(ResultClaim claim, SiteKey key) => this with { Signature = key.Sign(Hash(claim)) };
+
+    /// <summary>Whether this hospital of the roster and of the study has signed exactly this answer.</summary>
+    public bool IsGenuine(ResultClaim claim, Roster roster) => claim.Study.Plan.Hospitals.Contains(Hospital)
+        && roster.KeyOf(Hospital) is { } key && key.Verifies(Hash(claim), Signature);
+
+    private Digest Hash(ResultClaim claim) => new CanonicalWriter("FA/result-answer/v1")
+        .Digest(claim.ComputeHash()).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
+}

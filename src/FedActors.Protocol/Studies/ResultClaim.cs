@@ -1,0 +1,14 @@
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>Names one result of one job. Hospitals sign what they know about it: see <see cref="ResultAnswer"/>.
+/// </summary>
+/// <param name="Result">The SHA-256 of the bytes of <c>result.json</c>.</param>
+/// <param name="Model">The SHA-256 of the model's parameters; default for a job without a model.</param>
+public sealed record ResultClaim(SignedStudy Study, SignedJob Job, Digest Result, Digest Model)
+{
+    /// <summary>Covers the federation, the study, the job, the result and the model.</summary>
+    public Digest ComputeHash() => new CanonicalWriter("FA/result/v1")
+        .Digest(Study.Federation).Digest(Study.Hash).Digest(Job.ComputeHash()).Digest(Result).Digest(Model).Seal();
+}

@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>Everything that proves, without a hub, who asked for a result and which hospitals computed it.</summary>
+/// <param name="Answers">One for each hospital of the result, sorted.</param>
+/// <param name="Members">The office's members file when the job ended. Later revocations do not change it.</param>
+public sealed record ResultEvidence(
+    ResultClaim Claim, ImmutableArray<ResultAnswer> Answers, ImmutableArray<byte> Members)
+{
+    /// <summary>The hospitals that gave this verdict.</summary>
+    public ImmutableArray<HospitalId> List(ResultVerdict verdict) =>
+        [.. Answers.Where(answer => answer.Verdict == verdict).Select(answer => answer.Hospital)];
+
+    /// <summary>Checks every signature of a person or a hospital.</summary>
+    /// <param name="roster">Read from <see cref="Members"/>, under a fingerprint that the reader trusts.</param>
+    /// <param name="formerKeys">The revoked or replaced keys of a person. A study may outlast its author's key. The
+    /// hospitals' signatures show that the key was valid when they accepted the study or the job.</param>
+    /// <returns>The first forgery; null if there is none.</returns>
+    public Fault? FindForgery(Roster roster, Func<string, IEnumerable<SitePublicKey>> formerKeys)
+    {
+        var study = Claim.Study;
+        var job = Claim.Job;
+        if (study.Federation != roster.Federation)
+            return Forged("The study belongs to another federation.");
+        if (!study.IsGenuine(roster) && !formerKeys(study.Author).Any(key => key.Verifies(study.Hash, study.Signature)))
+            return Forged("The study is not one that a researcher of this federation signed.");
+        var jobHash = job.ComputeHash();
+        if (!job.IsGenuine(roster) && !formerKeys(job.Author).Any(key => key.Verifies(jobHash, job.Signature)))
+            return Forged("The job is not one that a researcher of this federation signed.");
+        if (job.Study != study.Hash || !study.Plan.People.Contains(job.Author))
+            return Forged("The job does not belong to this study.");
+        if (Answers.DistinctBy(answer => answer.Hospital).Count() < Answers.Length)
+            return Forged("A hospital has two answers.");
+        var signed = Answers.Where(answer => answer.Verdict != ResultVerdict.Unsigned);
+        if (signed.FirstOrDefault(answer => !answer.IsGenuine(Claim, roster)) is { } wrong)
+            return Forged($"The signature of {wrong.Hospital} does not fit this study, job and result.");
+        return null;
+    }
+
+    /// <summary>Says which hospital computed another result; null if none did.</summary>
+    public Fault? FindDispute()
+    {
+        if (Answers.FirstOrDefault(answer => answer.Verdict == ResultVerdict.Differs) is not { } first)
+            return null;
+        var names = string.Join(", ", List(ResultVerdict.Differs));
+        return new Fault(FaultNumber.ResultDisputed,
+            $"{names} computed another result than the hub. {PeerText.Safe(first.Detail)}", "",
+            "Do not use the result. Check that the hub and the hospitals run the same version of FedActors. If they "
+                + "do, tell the federation's office.");
+    }
+
+    /// <summary>Says that the answers confirm nothing; null if they do.</summary>
+    /// <remarks>A hub can withhold the last secure sum from all hospitals, and then show them any result. So
+    /// participation is not enough.</remarks>
+    public Fault? FindLackOfSigners()
+    {
+        if (Answers.Any(answer => answer.Verdict == ResultVerdict.Computed))
+            return null;
+        return new Fault(FaultNumber.ResultNotSigned, "No hospital has confirmed this result.", "",
+            "Run the job again under another name, while its hospitals are connected.");
+    }
+
+    private static Fault Forged(string what) => new(FaultNumber.SignatureWrong, what, SignatureFile.Name,
+        "Do not use the result. Export it again, and tell the federation's office if the fault stays.");
+}

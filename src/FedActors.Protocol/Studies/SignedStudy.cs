@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>A study as a researcher has proposed it. The hub relays it, and cannot change it.</summary>
+/// <param name="Federation">As <see cref="Roster.Federation"/>.</param>
+/// <param name="Author">The person who signed.</param>
+/// <param name="Signature">Of <see cref="Hash"/>.</param>
+public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Author, Signature Signature)
+{
+    /// <summary>Names the study. It covers everything but the signature.</summary>
+    public Digest Hash => Hashes.GetValue(this, study => new(study.ComputeHash())).Value;
+
+    private static readonly ConditionalWeakTable<SignedStudy, StrongBox<Digest>> Hashes = [];
+
+    public static SignedStudy Sign(Digest federation, StudyPlan plan, string author, SiteKey key)
+    {
+        var unsigned = new SignedStudy(federation, plan, author, default);
+        return unsigned with { Signature = key.Sign(unsigned.Hash) };
+    }
+
+    /// <summary>Whether a researcher of this roster has signed exactly this study.</summary>
+    public bool IsGenuine(Roster roster) => Federation == roster.Federation
+        && roster.FindPerson(Author) is { Role: Role.Researcher } author && author.Key.Verifies(Hash, Signature);
+
+    private Digest ComputeHash()
+    {
+        var writer = new CanonicalWriter("FA/study/v2").Digest(Federation).Text(Author);
+        writer.Text(Plan.Name).Text(Plan.Purpose).Text(Plan.Ethics).Int32(Plan.Ends.DayNumber);
+        writer.Hospitals(Plan.Hospitals).Text(Plan.Dataset);
+        foreach (var list in (ImmutableArray<string>[])[Plan.People, Plan.Columns])
+        {
+            writer.Int32(list.Length);
+            foreach (var text in list)
+                writer.Text(text);
+        }
+        writer.Int32(Plan.Jobs.Length);
+        foreach (var job in Plan.Jobs)
+            job.Terms.WriteTo(writer.Digest(job.Hash));
+        if (Plan.Budget is { } budget)
+            writer.Double(budget.Epsilon).Double(budget.Delta);
+        return writer.Seal();
+    }
+}

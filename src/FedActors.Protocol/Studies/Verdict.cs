@@ -1,0 +1,21 @@
+namespace FedActors.Protocol.Studies;
+
+/// <summary>
+/// Where a study or a job stands at one hospital. The numbers are frozen, because messages hold them.
+/// </summary>
+public enum Verdict
+{
+    /// <summary>The hospital has not received it.</summary>
+    Unknown = 1,
+
+    /// <summary>It waits for a person at the hospital.</summary>
+    Pending = 2,
+    Approved = 3,
+    Refused = 4,
+
+    /// <summary>The hospital had approved the study, and has left it.</summary>
+    Withdrawn = 5,
+
+    /// <summary>The study's last day is over.</summary>
+    Ended = 6,
+}
