@@ -1,9 +1,9 @@
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Checks;
 

@@ -30,7 +30,7 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
     // The column's values, then the patients with any value, then all patients.
     private int Width => Column.Groups + 1;
 
-    public override int Length => checked(Lines * Width * Digits.OfCount);
+    public override int Length => checked(Lines * Width);
 
     internal override IEnumerable<string> Columns =>
         Target is null ? [Column.Input.Column] : [Target.Input.Column, Column.Input.Column];
@@ -49,7 +49,7 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
                 AddToLine(Target.GroupOf(target!, records.Rows[i]), value, patient);
         }
         for (var cell = 0; cell < counts.Length; cell++)
-            Digits.AddCount(into[(cell * Digits.OfCount)..], counts[cell]);
+            into[cell] = counts[cell];
 
         void AddToLine(int line, int value, int patient)
         {
@@ -75,7 +75,7 @@ public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
     {
         var counts = new long[Lines * Width];
         for (var cell = 0; cell < counts.Length; cell++)
-            counts[cell] = Digits.Count(sums[(cell * Digits.OfCount)..]);
+            counts[cell] = (long)sums[cell];
         return [.. counts.Chunk(Width).Select(cells => new CrossTableLine([.. cells[..^2]], cells[^2], cells[^1]))];
     }
 }

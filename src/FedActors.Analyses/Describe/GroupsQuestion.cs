@@ -44,18 +44,16 @@ public sealed record Axis(InputPlan Input, ImmutableArray<double> Edges)
 /// <param name="Axes">At least one. The groups of the last column change first in the answer.</param>
 public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
 {
-    /// <summary>Whether the counts get noise. A cell is then one number, which need not be whole.</summary>
+    /// <summary>Whether the counts get noise. A cell then need not be whole.</summary>
     public bool IsNoisy { get; init; }
 
     /// <summary>Whether the axes are an event and its time, and each patient counts once: at the first event, or else
     /// at the latest time.</summary>
     public bool IsSurvival { get; init; }
 
-    private int Width => IsNoisy ? 1 : Digits.OfCount;
-
     private int Cells => Axes.Aggregate(1, (cells, axis) => checked(cells * axis.Groups));
 
-    public override int Length => checked(Cells * Width);
+    public override int Length => Cells;
 
     internal override IEnumerable<string> Columns => Axes.Select(axis => axis.Input.Column);
 
@@ -77,7 +75,7 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
             own.Clear();
         }
         for (var cell = 0; cell < counts.Length; cell++)
-            Digits.AddCount(into[(cell * Width)..], counts[cell]);
+            into[cell] = counts[cell];
     }
 
     /// <summary>Finds the cell of a row.</summary>
@@ -120,7 +118,7 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
     {
         var counts = ImmutableArray.CreateBuilder<long>(Cells);
         for (var cell = 0; cell < Cells; cell++)
-            counts.Add(IsNoisy ? (long)Math.Round(sums[cell]) : Digits.Count(sums[(cell * Width)..]));
+            counts.Add((long)Math.Round(sums[cell]));
         return counts.MoveToImmutable();
     }
 

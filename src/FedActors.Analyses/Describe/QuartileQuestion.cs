@@ -25,11 +25,12 @@ internal sealed record NumberSummary(
 internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, double Centre) : Question
 {
     private const int MostParts = 100;
-    private const int SumAt = 0, SquaresAt = Digits.OfReal, CountsAt = 2 * Digits.OfReal;
 
     private static readonly double[] Shares = [0.25, 0.5, 0.75];
 
     public override int Length => CountsAt + Column.Groups;
+
+    private static int CountsAt => MomentSums.Length;
 
     internal override IEnumerable<string> Columns => [Column.Input.Column];
 
@@ -60,17 +61,17 @@ internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, do
             sum.Add(column.Number(row) - Centre);
             squares.AddSquare(column.Number(row) - Centre);
         }
-        Digits.AddReal(into[SumAt..], sum);
-        Digits.AddReal(into[SquaresAt..], squares);
+        MomentSums.Write(sum, squares, into);
     }
 
     public NumberSummary Read(ReadOnlySpan<double> sums)
     {
         var counts = sums[CountsAt..(Length - 1)].ToArray();
         var known = counts.Sum();
-        var variance = Digits.Variance((long)known, sums[SumAt..], sums[SquaresAt..]) * known / (known - 1);
+        var (distance, variance) = MomentSums.Read((long)known, sums);
+        var deviation = Math.Sqrt(Math.Max(0, variance * known / (known - 1)));
         var quartiles = Array.ConvertAll(Shares, share => Interpolate(counts, share * (known - 1)));
-        return new NumberSummary(known, Centre + Digits.Real(sums[SumAt..]) / known, Math.Sqrt(Math.Max(0, variance)),
+        return new NumberSummary(known, Centre + distance, deviation,
             [.. quartiles.Select(quartile => quartile.Value)], quartiles.Max(quartile => quartile.Error));
     }
 

@@ -85,7 +85,7 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
     /// small.</remarks>
     public InputPlan? GapsIn { get; init; }
 
-    public override int Length => 1 + 2 * Digits.OfCount;
+    public override int Length => 3;
 
     internal override IEnumerable<string> Columns =>
         [.. Who.Inputs.Select(input => input.Column), .. Who.Target.Columns];
@@ -97,12 +97,12 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
         if (GapsIn is not null)
             records = records.Where(new ColumnQuestion(GapsIn).GapsIn(records.Table));
         into[0] = Math.Min(1, records.Count);
-        Digits.AddCount(into[1..], records.Count);
-        Digits.AddCount(into[(1 + Digits.OfCount)..], records.Rows.Length);
+        into[1] = records.Count;
+        into[2] = records.Rows.Length;
     }
 
     public static (int Hospitals, long Patients, long Rows) Read(ReadOnlySpan<double> sums) =>
-        ((int)sums[0], Digits.Count(sums[1..]), Digits.Count(sums[(1 + Digits.OfCount)..]));
+        ((int)sums[0], (long)sums[1], (long)sums[2]);
 }
 
 /// <summary>A summary of a column: how many values are known, their sums, and the patients of each value.</summary>
@@ -110,15 +110,15 @@ public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) :
 public sealed record ColumnQuestion(InputPlan Input) : Question
 {
     private const int KnownAt = 0;
-    private const int OthersAt = KnownAt + Digits.OfCount;          // numbers other than 0 and 1
-    private const int SumAt = OthersAt + Digits.OfCount;
-    private const int SquaresAt = SumAt + Digits.OfReal;
-    private const int WordsAt = SquaresAt + Digits.OfReal;
+    private const int OthersAt = 1;                                 // numbers other than 0 and 1
+    private const int MomentsAt = 2;
 
     // This many numbers fit into the processor's first-level cache.
     private const int RowsAtOnce = 1024;
 
-    public override int Length => WordsAt + Input.Values.Length * Digits.OfCount;
+    public override int Length => WordsAt + Input.Values.Length;
+
+    private static int WordsAt => MomentsAt + MomentSums.Length;
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
@@ -137,28 +137,25 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
             sums = sums.With(numbers.AsSpan(0, part.Length));
         }
         var (known, others, sum, squares) = sums;
-        Digits.AddCount(into[KnownAt..], known);
-        Digits.AddCount(into[OthersAt..], others);
-        Digits.AddReal(into[SumAt..], sum);
-        Digits.AddReal(into[SquaresAt..], squares);
+        into[KnownAt] = known;
+        into[OthersAt] = others;
+        MomentSums.Write(sum, squares, into[MomentsAt..]);
         if (asNumber)
             return;
         var patients = WordsOf(records, column).ToDictionary();
         foreach (var (k, value) in Input.Values.Index())
-            Digits.AddCount(into[(WordsAt + k * Digits.OfCount)..], patients.GetValueOrDefault(value));
+            into[WordsAt + k] = patients.GetValueOrDefault(value);
     }
 
     /// <summary>The summary over all hospitals.</summary>
     public ColumnSummary Read(ReadOnlySpan<double> sums)
     {
-        var known = Digits.Count(sums[KnownAt..]);
-        var mean = known == 0 ? 0 : Digits.Real(sums[SumAt..]) / known;
-        var variance = known == 0 ? 0 : Digits.Variance(known, sums[SumAt..], sums[SquaresAt..]);
-        var others = Digits.Count(sums[OthersAt..]);
+        var known = (long)sums[KnownAt];
+        var (mean, variance) = known == 0 ? (0, 0) : MomentSums.Read(known, sums[MomentsAt..]);
         var words = ImmutableArray.CreateBuilder<ValueCount>();
         foreach (var (k, value) in Input.Values.Index())
-            words.Add(new ValueCount(value, Digits.Count(sums[(WordsAt + k * Digits.OfCount)..])));
-        var isBinary = others == 0 && Input.Kind != ColumnKind.Category;
+            words.Add(new ValueCount(value, (long)sums[WordsAt + k]));
+        var isBinary = sums[OthersAt] == 0 && Input.Kind != ColumnKind.Category;
         return new ColumnSummary(
             Input.Column, known, isBinary, mean, Math.Sqrt(Math.Max(0, variance)), words.ToImmutable());
     }

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;
 

@@ -7,6 +7,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;
 

@@ -5,9 +5,9 @@
 //            9.5 (the decrement); Albert, Anderson, Biometrika 1984;71:1 (separation).
 //  Repeats:  only the basic operations and square roots, in a fixed order. Every platform gives the same bits.
 
-using FedActors.Analyses.Numerics;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;
 

@@ -2,6 +2,7 @@ using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;
 

@@ -5,11 +5,11 @@
 
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;
 

@@ -11,9 +11,11 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Survival;
 
@@ -54,9 +56,6 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
 /// <param name="Weights">One for each input.</param>
 public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> Weights) : Question
 {
-    private const int EventsAt = 0, LeavingAt = Digits.OfCount, SpentAt = 2 * Digits.OfCount;
-    private const int Width = SpentAt + Digits.OfReal;
-
     // A row with a larger score is left out. No real patient has e^30 times the usual hazard, and such a row would make
     // the risks of all other patients nearly 0. The hospital must not refuse instead: the hub chooses the weights, so a
     // refusal would tell the hub about one patient.
@@ -72,10 +71,15 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     /// <summary>The horizon that the job asks for; null to leave the choice open.</summary>
     public double? Wanted { get; init; }
 
-    public override int Length => ReachedAt + Digits.OfCount;
+    public override int Length => SpentAt + WideNumbers.Measure(Ends.Length);
 
-    // After the intervals: the rows that are observed until the wanted horizon.
-    private static int ReachedAt => Ends.Length * Width;
+    // An answer has the events of each interval, the rows that leave in each, the rows that are observed until the
+    // wanted horizon, and the risk that is spent in each interval.
+    private static int LeavingAt => Ends.Length;
+
+    private static int ReachedAt => 2 * Ends.Length;
+
+    private static int SpentAt => ReachedAt + 1;
 
     internal override IEnumerable<string> Columns => new PatientsQuestion(Model).Columns;
 
@@ -87,11 +91,11 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     public void Count(PatientTable patients, Span<double> into)
     {
         var scores = new CoxRegression(patients.Features).Predict(Weights.AsSpan(), patients).Answers.Span;
-        var (events, leaving) = (new long[Ends.Length], new long[Ends.Length]);
-        var (spent, ending) = (new double[Ends.Length], new double[Ends.Length]);
+        var spent = new double[Ends.Length];
+        var ending = new double[Ends.Length];
         for (var row = 0; row < patients.Rows; row++)
         {
-            if (scores[row] > LargestScore)
+            if (!(scores[row] <= LargestScore))
                 continue;
             var time = Math.Clamp(patients.Outcomes.Times[row], Ends[0], Ends[^1]);
             var relative = Math.Exp(scores[row]);
@@ -105,17 +109,18 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
                 ending[at] += relative;
             for (var before = at - 1; entry > 0 && before >= 0 && Ends[before] > entry; before--)
                 spent[before] += relative * MeasureStay(before, entry, time);
-            events[at] += (long)patients.Labels[row];
-            leaving[at]++;
+            into[at] += patients.Labels[row];
+            into[LeavingAt + at]++;
         }
-        Digits.AddCount(into[ReachedAt..], patients.Outcomes.Times.ToArray().Count(time => time >= Wanted));
+        into[ReachedAt] += patients.Outcomes.Times.ToArray().Count(time => time >= Wanted);
         // A patient who leaves in a later interval was at risk during all of this one.
-        for (var (at, later) = (Ends.Length - 1, 0.0); at >= 0; later += ending[at--])
+        var later = 0.0;
+        for (var at = Ends.Length - 1; at >= 0; at--)
         {
-            Digits.AddCount(into[(at * Width + EventsAt)..], events[at]);
-            Digits.AddCount(into[(at * Width + LeavingAt)..], leaving[at]);
-            Digits.AddReal(into[(at * Width + SpentAt)..], spent[at] + later);
+            spent[at] += later;
+            later += ending[at];
         }
+        WideNumbers.Write(spent, into[SpentAt..]);
     }
 
     /// <summary>The baseline over all hospitals.</summary>
@@ -125,20 +130,19 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     public Baseline Read(ReadOnlySpan<double> sums, int minimum)
     {
         var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
-        var (hazard, patients, exposures) = (0.0, 0L, new List<double>());
-        var observed = Ends.Length;
-        while (observed > 0 && Digits.Real(sums[((observed - 1) * Width + SpentAt)..]) <= 0)
-            observed--;
+        var exposures = WideNumbers.Read(sums[SpentAt..Length]) ?? throw Minimiser.RefuseScale("large");
+        var observed = Array.FindLastIndex(exposures, spent => spent > 0) + 1;
+        var hazard = 0.0;
+        var patients = 0L;
         for (var at = 0; at < observed; at++)
         {
             // With entry times, an early interval can be empty.
-            var spent = Digits.Real(sums[(at * Width + SpentAt)..]);
-            if (spent > 0)
-                hazard += Digits.Count(sums[(at * Width + EventsAt)..]) / spent;
+            if (exposures[at] > 0)
+                hazard += sums[at] / exposures[at];
+            patients += (long)sums[LeavingAt + at];
             times.Add(Ends[at]);
-            exposures.Add(spent);
             hazards.Add(hazard);
-            left.Add(patients += Digits.Count(sums[(at * Width + LeavingAt)..]));
+            left.Add(patients);
         }
         if (times.Count == 0)
             return new Baseline([], [], 1);
@@ -150,7 +154,7 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
             && (left[at] < patients || at > 0 && SpentByOne(at) > 0.75 * SpentByOne(at - 1))).LastOrDefault(median);
         var followed = left.Count(gone => patients - gone >= minimum);
         if (Wanted is { } wanted)
-            horizon = Digits.Count(sums[ReachedAt..]) >= minimum ? wanted : times[Math.Max(0, followed - 1)];
+            horizon = sums[ReachedAt] >= minimum ? wanted : times[Math.Max(0, followed - 1)];
         var end = Math.Min(times.Count, 1 + Math.Max(followed, times.Count(time => time < horizon)));
         // The intervals before the first event say nothing.
         var first = Math.Clamp(hazards.FindIndex(sum => sum > 0) - 1, 0, end - 1);
@@ -165,7 +169,5 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
         return Math.Max(0, stay) / (Ends[interval] - start);
     }
 
-    // Keeps the first digit only.
-    private static double Round(double time) =>
-        double.Parse(time.ToString("E0", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+    private static double Round(double time) => NumberText.Round(time, digits: 1);
 }

@@ -5,6 +5,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 //  The stratified log-rank test
 //      Each hospital is a stratum. It compares its own patients at each time of an event, and sends only the totals.

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Numerics;
 using FedActors.Core.Rounds;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tables;
 

@@ -1,8 +1,8 @@
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Validation;
 

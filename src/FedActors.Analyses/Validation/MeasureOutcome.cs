@@ -1,9 +1,9 @@
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Validation;
 

@@ -1,4 +1,5 @@
-using FedActors.Analyses.Describe;
+using FedActors.Analyses.Regression;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Validation;
 
@@ -7,25 +8,24 @@ namespace FedActors.Analyses.Validation;
 /// <param name="Reals">Any finite numbers. Each takes several digits of the answer.</param>
 internal sealed record Tally(double[] Counts, double[] Reals)
 {
-    private const double Largest = 1e40;
-
-    public int Length => Counts.Length + Digits.OfReal * Reals.Length;
+    public int Length => Counts.Length + WideNumbers.Measure(Reals.Length);
 
     public static Tally Create(int counts, int reals) => new(new double[counts], new double[reals]);
 
     public void Write(Span<double> answer)
     {
         Counts.CopyTo(answer);
-        for (var i = 0; i < Reals.Length; i++)
-            Digits.AddReal(answer[(Counts.Length + i * Digits.OfReal)..], Math.Clamp(Reals[i], -Largest, Largest));
+        WideNumbers.Write(Array.ConvertAll(Reals, Limit), answer[Counts.Length..]);
     }
 
     /// <summary>Reads the sum of tallies that have the shape of this one.</summary>
     public Tally Read(ReadOnlySpan<double> totals)
     {
-        var reals = new double[Reals.Length];
-        for (var i = 0; i < reals.Length; i++)
-            reals[i] = Digits.Real(totals[(Counts.Length + i * Digits.OfReal)..]);
+        var reals = WideNumbers.Read(totals[Counts.Length..Length]) ?? throw Minimiser.RefuseScale("large");
         return new Tally(totals[..Counts.Length].ToArray(), reals);
     }
+
+    // The errors of a diverged model can overflow. The job must still end with its result.
+    private static double Limit(double sum) =>
+        double.IsNaN(sum) ? 0 : Math.Clamp(sum, -WideNumbers.Largest, WideNumbers.Largest);
 }

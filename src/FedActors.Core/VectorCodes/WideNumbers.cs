@@ -2,15 +2,22 @@
 //      A number has seven digits in base 2^36, each from -2^35 to 2^35. A hospital adds 2^35 to each digit, so that
 //      none is negative. Digits are added without a carry, so the sum over the hospitals cannot overflow.
 //  Size:     up to 2^131, about 2.7e39.
-//  Error:    none from 2^-68 on. A smaller number is rounded to a multiple of 2^-120. Reading rounds to a double.
+//  Error:    none from 2^-68 on. A smaller number is rounded to a multiple of 2^-120. Read rounds to a double.
 
+using System.Numerics;
 using FedActors.Core.Studies;
 
-namespace FedActors.Analyses.Numerics;
+namespace FedActors.Core.VectorCodes;
 
 /// <summary>Writes a hospital's real numbers for a <see cref="SumStep"/>, and reads their totals.</summary>
 public static class WideNumbers
 {
+    /// <summary>The largest size of a number, rounded down.</summary>
+    public const double Largest = 2.7e39;
+
+    /// <summary>Each number is a whole multiple of 2 to the power of minus this.</summary>
+    public const int FractionBits = 120;
+
     private const int Digits = 7;
     private const double Base = SumStep.LargestNumber;
     private const double Offset = Base / 2;
@@ -19,7 +26,7 @@ public static class WideNumbers
     private const int HospitalsAt = 0, OverflowsAt = 1, NumbersAt = 2;
 
     private static readonly double FirstUnit = Math.ScaleB(1, 96);
-    private static readonly double LastUnit = Math.ScaleB(1, -120);
+    private static readonly double LastUnit = Math.ScaleB(1, -FractionBits);
 
     /// <summary>A smaller number loses digits.</summary>
     public static double SmallestExact { get; } = Math.ScaleB(1, -68);
@@ -28,13 +35,13 @@ public static class WideNumbers
     public static int Measure(int numbers) => checked(NumbersAt + Digits * numbers);
 
     /// <summary>Writes the numbers. If one is too large or not finite, the answer says only this.</summary>
-    /// <param name="answer">All zeros.</param>
+    /// <param name="answer">All zeros, or the sum of other answers. It is increased.</param>
     public static void Write(double[] numbers, Span<double> answer)
     {
-        answer[HospitalsAt] = 1;
-        if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= Offset * FirstUnit))
+        answer[HospitalsAt]++;
+        if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= Largest))
         {
-            answer[OverflowsAt] = 1;
+            answer[OverflowsAt]++;
             return;
         }
         var at = NumbersAt;
@@ -44,7 +51,7 @@ public static class WideNumbers
             for (var k = 0; k < Digits; k++)
             {
                 var digit = Math.Round(rest);
-                answer[at++] = digit + Offset;
+                answer[at++] += digit + Offset;
                 rest = (rest - digit) * Base;
             }
         }
@@ -62,6 +69,21 @@ public static class WideNumbers
             foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
                 sums[i] = sums[i] * Base + (digit - offsets);
             sums[i] *= LastUnit;
+        }
+        return sums;
+    }
+
+    /// <summary>As <see cref="Read"/>, without any rounding. See <see cref="FractionBits"/> for the unit.</summary>
+    public static BigInteger[]? ReadExactly(ReadOnlySpan<double> totals)
+    {
+        if (totals[OverflowsAt] > 0)
+            return null;
+        var offsets = totals[HospitalsAt] * Offset;
+        var sums = new BigInteger[(totals.Length - NumbersAt) / Digits];
+        for (var i = 0; i < sums.Length; i++)
+        {
+            foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
+                sums[i] = sums[i] * SumStep.LargestNumber + (long)(digit - offsets);
         }
         return sums;
     }

@@ -1,0 +1,29 @@
+using FedActors.Core.Faults;
+using FedActors.Core.VectorCodes;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>The sum of some numbers and the sum of their squares, as a part of an answer.</summary>
+internal static class MomentSums
+{
+    /// <summary>Each of the two sums has a high and a low part.</summary>
+    public static int Length { get; } = WideNumbers.Measure(4);
+
+    public static void Write(LongSum sum, LongSum squares, Span<double> into) =>
+        WideNumbers.Write([sum.High, sum.Low, squares.High, squares.Low], into);
+
+    /// <summary>The mean, and the variance with the divisor <paramref name="count"/>. The variance is the small
+    /// difference of two large numbers, so everything before the last step is exact.</summary>
+    /// <exception cref="FaultException">FA-4063: a hospital's sums were too large.</exception>
+    public static (double Mean, double Variance) Read(long count, ReadOnlySpan<double> totals)
+    {
+        var parts = WideNumbers.ReadExactly(totals[..Length]) ?? throw new FaultException(new Fault(
+            FaultNumber.ScaleUnusable, "The values of a column are too large for an exact sum.", "job.inputs",
+            "Give the column a larger unit."));
+        var sum = parts[0] + parts[1];
+        var squares = (parts[2] + parts[3]) << WideNumbers.FractionBits;
+        var difference = count * squares - sum * sum;
+        return (Math.ScaleB((double)sum, -WideNumbers.FractionBits) / count,
+            Math.ScaleB((double)difference / count / count, -2 * WideNumbers.FractionBits));
+    }
+}
