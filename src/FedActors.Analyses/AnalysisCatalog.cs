@@ -4,7 +4,7 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
-using FedActors.Analyses.Validation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;

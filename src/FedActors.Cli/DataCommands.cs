@@ -327,8 +327,7 @@ internal static partial class DataCommands
         if (model.Model.Outcome != OutcomeKind.Class)
             return [.. answers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
         var classes = model.Model.Classes;
-        return [.. Enumerable.Range(0, rows).Select(row =>
-            classes[ComparedMetrics.MostProbable(answers, row, classes.Length)])];
+        return [.. answers.Chunk(classes.Length).Take(rows).Select(own => classes[Predictions.FindMostProbable(own)])];
     }
 
     internal static StreamWriter Create(string path)

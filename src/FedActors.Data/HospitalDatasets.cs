@@ -2,7 +2,7 @@ using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Analyses.Validation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Evaluation;

@@ -3,11 +3,10 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Actors.Configuration;
 using FedActors.Analyses;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Validation;
 using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -328,7 +327,7 @@ public static class SimulationRun
         List<PatientTable> tables =
             plan.Privacy.Mode == PrivacyMode.Off ? [.. data.Hospitals.Select(one => one.Train)] : [data.Test];
         var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
-        return plan.Model.Outcome == OutcomeKind.Binary ? BinaryEvaluation.ThresholdFor(share) : 0.5;
+        return plan.Model.Outcome == OutcomeKind.Binary ? ModelEvaluation.ThresholdFor(share) : 0.5;
     }
 
     private static HospitalCounts CountsOf(HospitalData hospital) =>

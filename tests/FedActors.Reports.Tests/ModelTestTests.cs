@@ -1,10 +1,11 @@
-using FedActors.Analyses.Validation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 
 namespace FedActors.Reports.Tests;
 
-/// <summary>The test from sums agrees with <see cref="RatioEstimate"/> on the rows, which agrees with R.</summary>
+/// <summary>The test from sums agrees with <see cref="ModelEvaluation"/>, which agrees with R.</summary>
 public sealed class ModelTestTests
 {
     private const int Rows = 900;
@@ -16,13 +17,13 @@ public sealed class ModelTestTests
         var risks = Array.ConvertAll(scores, score => 1 / (1 + Math.Exp(1 - spread * score)));
         double[] labels = [.. Draw(2).Select((lot, row) => lot < risks[row] ? 1 : 0)];
         int[] patients = [.. Enumerable.Range(0, Rows).Select(row => row / each)];
+        var rows = new Predictions(risks, Outcomes.Binary(labels)) { Patients = patients };
 
-        var result = Test(new Predictions(risks, Outcomes.Binary(labels)) { Patients = patients });
+        var result = Test(rows);
 
-        var metrics = result.Metrics!;
-        AssertAgree(metrics.Auroc, metrics.AurocInterval, RatioEstimate.Auroc(risks, labels, patients), 5e-4);
-        double[] found = [.. labels.Select((label, row) => risks[row] >= 0.27 ? label : 0)];
-        AssertAgree(metrics.Sensitivity, metrics.SensitivityInterval, RatioEstimate.Share(found, labels, patients));
+        var exact = ModelEvaluation.Estimate(rows, threshold: 0.27);
+        AssertAgree(Metric.Auroc, result.Metrics!, exact, 5e-4);
+        AssertAgree(Metric.Sensitivity, result.Metrics!, exact, 1e-9);
         Assert.That(result.FindTable("thresholds")!.Rows[2].Values[2], Is.InRange(0.9, 0.94));
         Assert.That(result.FindCurve("calibration")!.Points.Select(point => point[1] - point[0]),
             Has.Exactly(10).InRange(-0.15, 0.15));
@@ -33,11 +34,11 @@ public sealed class ModelTestTests
     {
         double[] shares = [.. Draw(1, 3 * Rows).Chunk(3).SelectMany(own => own.Select(one => one / own.Sum()))];
         double[] labels = [.. Draw(2).Select((lot, row) => lot < shares[3 * row] ? 0 : 1 + row % 2)];
+        var rows = new Predictions(shares, Outcomes.Class(labels, 3));
 
-        var result = Test(new Predictions(shares, Outcomes.Class(labels, 3)));
+        var result = Test(rows);
 
-        AssertAgree(result.Metrics!.MacroAuroc, result.Metrics.MacroAurocInterval,
-            RatioEstimate.MacroAuroc(shares, Outcomes.Class(labels, 3), []), 2e-4);
+        AssertAgree(Metric.MacroAuroc, result.Metrics!, ModelEvaluation.Estimate(rows), 2e-4);
         Assert.That(result.FindTable("confusion")!.Rows[0].Values.Sum(), Is.EqualTo(labels.Count(label => label == 0)));
     }
 
@@ -46,8 +47,11 @@ public sealed class ModelTestTests
     {
         var rows = new Predictions(Draw(1), Outcomes.Real([.. Draw(1).Zip(Draw(2), (a, b) => a + b / 3)]));
 
-        Assert.That(Test(rows).Metrics!.Rmse, Is.EqualTo(ModelEvaluation.Of(rows).Rmse).Within(1e-12));
-        Assert.That(Test(rows).Metrics!.RSquared, Is.EqualTo(ModelEvaluation.Of(rows).RSquared).Within(1e-12));
+        var labels = rows.Truth.Labels.ToArray();
+        var error = Draw(2).Average(lot => lot * lot / 9);
+        var variance = labels.Average(label => label * label) - Math.Pow(labels.Average(), 2);
+        Assert.That(Test(rows).Metrics!.Rmse, Is.EqualTo(Math.Sqrt(error)).Within(1e-12));
+        Assert.That(Test(rows).Metrics!.RSquared, Is.EqualTo(1 - error / variance).Within(1e-12));
     }
 
     [Test]
@@ -60,7 +64,21 @@ public sealed class ModelTestTests
 
         var metrics = Test(new Predictions(hazards, truth)).Metrics!;
 
-        AssertAgree(metrics.CIndex, metrics.CIndexInterval, RatioEstimate.CIndex(hazards, truth, []));
+        var pairs = (
+            from first in Enumerable.Range(0, Rows)
+            from other in Enumerable.Range(0, Rows)
+            where truth.Labels[first] == 1 && (entries is null || entries[other] < times[first])
+            where times[other] > times[first] || (times[other] == times[first] && truth.Labels[other] == 0)
+            select (First: first, Other: other, Right: (1 + Math.Sign(hazards[first] - hazards[other])) / 2.0)).ToList();
+        var index = pairs.Average(pair => pair.Right);
+        var changes = new double[Rows];
+        foreach (var (first, other, right) in pairs)
+        {
+            changes[first] += (right - index) / pairs.Count;
+            changes[other] += (right - index) / pairs.Count;
+        }
+        var interval = Interval.OfPairs(index, Math.Sqrt(changes.Sum(change => change * change)), Rows);
+        AssertAgree(Metric.CIndex, metrics, new TestedMetrics { CIndex = index, CIndexInterval = interval }, 1e-9);
     }
 
     [Test]
@@ -81,7 +99,11 @@ public sealed class ModelTestTests
         return ModelTest.Run(MadeUpRun.Plan with { Model = model }, rows, threshold: 0.27);
     }
 
-    private static void AssertAgree(double? value, Interval? ends, Estimate exact, double tolerance = 1e-9) =>
-        Assert.That(new[] { value!.Value, ends!.Value.Low, ends.Value.High },
-            Is.EqualTo(new[] { exact.Value, exact.Interval.Low, exact.Interval.High }).Within(tolerance));
+    private static void AssertAgree(Metric metric, Metrics actual, Metrics exact, double tolerance)
+    {
+        Assert.That(List(actual), Is.EqualTo(List(exact)).Within(tolerance));
+
+        double[] List(Metrics one) =>
+            [one.Of(metric), one.FindInterval(metric)!.Value.Low, one.FindInterval(metric)!.Value.High];
+    }
 }

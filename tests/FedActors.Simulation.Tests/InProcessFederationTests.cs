@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
@@ -459,7 +460,7 @@ public sealed class InProcessFederationTests
         var all = PatientTable.Concat([.. sites.Select(site => site.Patients)]);
         var scores = new double[all.Rows];
         new LogisticRegression(all.Features).Predict(model.AsSpan(), all, scores);
-        return BinaryEvaluation.Of(scores, all.Labels);
+        return ModelEvaluation.Of(new Predictions(scores, all.Outcomes));
     }
 
     // Repeats the rounds in a plain loop: encodes each update, adds them as 64-bit integers, decodes, and takes a step.

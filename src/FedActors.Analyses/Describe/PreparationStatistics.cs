@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 
@@ -62,7 +62,7 @@ public static class PreparationStatistics
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
         if (target.Kind == OutcomeKind.Binary && job.Privacy.Mode == PrivacyMode.Off)
-            target = target with { Share = BinaryEvaluation.ThresholdFor(summaries[target.Column].Mean) };
+            target = target with { Share = ModelEvaluation.ThresholdFor(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
         var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();

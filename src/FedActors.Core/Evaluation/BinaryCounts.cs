@@ -33,7 +33,7 @@ internal sealed class BinaryCounts : OutcomeCounts
             var bin = ScoreHistogram.BinOf(score);
             counts[(positive ? PositivesAt : NegativesAt) + bin]++;
             probability[ScoreHistogram.GroupOf(bin)] += score;
-            loss -= Math.Log(Math.Max(positive ? score : 1 - score, BinaryEvaluation.SmallestProbability));
+            loss += Predictions.ComputeLoss(positive ? score : 1 - score);
             if (positive && score >= 0.5)
                 counts[FoundAt]++;
             if (!positive && score < 0.5)
@@ -55,7 +55,7 @@ internal sealed class BinaryCounts : OutcomeCounts
         Span<long> observed = stackalloc long[Groups];
         for (var bin = 0; bin < ScoreHistogram.Bins; bin++)
             observed[ScoreHistogram.GroupOf(bin)] += sick[bin];
-        var (auroc, error) = ScoreHistogram.Area(sick, healthy);
+        var ranks = ScoreHistogram.Rank(sick, healthy);
         var sensitivity = positives > 0 ? (double)found / positives : double.NaN;
         var specificity = negatives > 0 ? (double)cleared / negatives : double.NaN;
         return new Metrics
@@ -63,8 +63,8 @@ internal sealed class BinaryCounts : OutcomeCounts
             Hospitals = (int)counts[HospitalsAt],
             N = n,
             Positives = positives,
-            Auroc = auroc,
-            AurocError = error,
+            Auroc = ranks.Auroc,
+            AurocError = ranks.LargestError,
             Accuracy = (double)(found + cleared) / n,
             LogLoss = step * counts[LossAt] / n,
             Sensitivity = sensitivity,

@@ -43,7 +43,7 @@ internal sealed class ClassCounts(int classes) : OutcomeCounts
             probability[group] += most;
             if (answer.IndexOf(most) == own)
                 counts[RightAt + group]++;
-            loss -= Math.Log(Math.Max(answer[own], BinaryEvaluation.SmallestProbability));
+            loss += Predictions.ComputeLoss(answer[own]);
         }
         counts[LossAt] = Steps(loss, fractionBits);
         for (var group = 0; group < Groups; group++)
@@ -56,23 +56,22 @@ internal sealed class ClassCounts(int classes) : OutcomeCounts
         var (n, right) = (counts[PatientsAt], TensorPrimitives.Sum(rightly));
         if (n < 1 || right > n)
             return null;
-        var (areas, errors, counted) = (0.0, 0.0, 0);
+        var ranked = new List<Ranks>();
         for (var k = 0; k < classes; k++)
         {
             var of = counts.Slice(HistogramAt(k, own: true), ScoreHistogram.Bins);
             var others = counts.Slice(HistogramAt(k, own: false), ScoreHistogram.Bins);
             if (TensorPrimitives.Sum(of) + TensorPrimitives.Sum(others) != n)
                 return null;
-            if (ScoreHistogram.Area(of, others) is var (area, error) && !double.IsNaN(area))
-                (areas, errors, counted) = (areas + area, errors + error, counted + 1);
+            if (ScoreHistogram.Rank(of, others) is { Auroc: >= 0 } ranks)
+                ranked.Add(ranks);
         }
-        var (auroc, off) = counted == 0 ? (double.NaN, double.NaN) : (areas / counted, errors / counted);
         return new Metrics
         {
             Hospitals = (int)counts[HospitalsAt],
             N = n,
-            MacroAuroc = auroc,
-            AurocError = off,
+            MacroAuroc = ranked.Select(ranks => ranks.Auroc).DefaultIfEmpty(double.NaN).Average(),
+            AurocError = ranked.Select(ranks => ranks.LargestError).DefaultIfEmpty(double.NaN).Average(),
             Accuracy = (double)right / n,
             LogLoss = step * counts[LossAt] / n,
             CalibrationError = ScoreHistogram.Miscalibrated(counts.Slice(ProbabilityAt, Groups), rightly, step) / n,

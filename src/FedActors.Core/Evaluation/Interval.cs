@@ -6,6 +6,8 @@ public readonly record struct Interval(double Low, double High)
     /// <summary>Standard errors from the middle of a normal interval to each end.</summary>
     public const double Reach = 1.9599639845400542;
 
+    private const int FewPatients = 5;
+
     /// <summary>The interval of an estimate with a normal error.</summary>
     public static Interval Around(double estimate, double standardError) =>
         new(estimate - Reach * standardError, estimate + Reach * standardError);
@@ -23,7 +25,15 @@ public readonly record struct Interval(double Low, double High)
             ? new Interval(Math.Max(0, middle - half), Math.Min(1, middle + half))
             : new Interval(double.NaN, double.NaN);
     }
-}
 
-/// <summary>A number that was estimated from patients.</summary>
-public readonly record struct Estimate(double Value, double StandardError, Interval Interval);
+    /// <summary>The interval of an AUROC or a C-index, on the logit scale. If the smaller group has few patients, or
+    /// all pairs are right, the error says nothing. The value then counts as a share of that group.</summary>
+    /// <param name="smallerGroup">The patients with the rarer outcome.</param>
+    public static Interval OfPairs(double value, double error, double smallerGroup)
+    {
+        if (value is not (> 0 and < 1) || smallerGroup < FewPatients || !(error > 0))
+            return OfShare(value, smallerGroup);
+        var logit = Around(Math.Log(value / (1 - value)), error / (value * (1 - value)));
+        return new Interval(1 / (1 + Math.Exp(-logit.Low)), 1 / (1 + Math.Exp(-logit.High)));
+    }
+}

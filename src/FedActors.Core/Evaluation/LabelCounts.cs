@@ -15,21 +15,6 @@ internal sealed class LabelCounts(int labels) : OutcomeCounts
 
     public override double LargestTerm => OneLabel.LargestTerm;
 
-    /// <summary>The metrics of a model from those of its labels.</summary>
-    public static Metrics Average(IReadOnlyList<Metrics> all)
-    {
-        var ranked = all.Where(label => label.Auroc >= 0).ToList();
-        return new Metrics
-        {
-            Hospitals = all[0].Hospitals,
-            N = all[0].N,
-            MacroAuroc = ranked.Average(label => label.Auroc) ?? double.NaN,
-            AurocError = ranked.Average(label => label.AurocError),
-            Accuracy = all.Average(label => label.Accuracy),
-            LogLoss = all.Average(label => label.LogLoss),
-        };
-    }
-
     public override void Count(ReadOnlySpan<double> answers, Outcomes truth, int fractionBits, Span<long> counts)
     {
         counts[HospitalsAt] = 1;
@@ -56,6 +41,20 @@ internal sealed class LabelCounts(int labels) : OutcomeCounts
             all.Add(label);
         }
         return labels == 0 ? null : Average(all);
+    }
+
+    private static Metrics Average(List<Metrics> all)
+    {
+        var ranked = all.Where(label => label.Auroc >= 0).ToList();
+        return new Metrics
+        {
+            Hospitals = all[0].Hospitals,
+            N = all[0].N,
+            MacroAuroc = ranked.Average(label => label.Auroc) ?? double.NaN,
+            AurocError = ranked.Average(label => label.AurocError),
+            Accuracy = all.Average(label => label.Accuracy),
+            LogLoss = all.Average(label => label.LogLoss),
+        };
     }
 
     private static Range Locate(int label) => (1 + label * OneLabel.Length)..(1 + (label + 1) * OneLabel.Length);

@@ -121,6 +121,9 @@ public record Metrics
         init { }
     }
 
+    /// <summary>These values without those that a derived record adds.</summary>
+    public Metrics ToPlain() => new(this);
+
     /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
     public ImmutableArray<Metric> List() =>
         [.. Own.Select(own => own.Metric).Concat(ModelRules.MetricsOf(Outcome)).DistinctBy(metric => metric.Name)];

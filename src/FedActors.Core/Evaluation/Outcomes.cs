@@ -104,9 +104,6 @@ public sealed class Outcomes
     /// <summary>The time after which each row is at risk. Empty if all rows are at risk from the beginning.</summary>
     public ReadOnlySpan<double> Entries => _entries;
 
-    /// <summary>Whether a row's observation has begun before this time.</summary>
-    public bool HasEntered(int row, double time) => _entries.Length == 0 || _entries[row] < time;
-
     /// <summary>Survival only; else empty.</summary>
     public ReadOnlySpan<int> Strata => _strata;
 

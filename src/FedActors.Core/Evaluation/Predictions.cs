@@ -1,3 +1,4 @@
+using System.Numerics.Tensors;
 using System.Collections.Immutable;
 using FedActors.Core.Jobs;
 
@@ -6,6 +7,10 @@ namespace FedActors.Core.Evaluation;
 /// <summary>A model's predictions for some cases, with the true outcomes.</summary>
 public sealed record Predictions
 {
+    /// <summary>The least probability of the truth in the log loss. So a wrong prediction costs at most 34.5 nats.
+    /// </summary>
+    public const double SmallestProbability = 1e-15;
+
     /// <param name="answers">Case after case: the probability of label 1, that of each class or label, the expected
     /// number, or the log of the relative hazard.</param>
     /// <exception cref="ArgumentException">The number of answers does not fit the number of cases.</exception>
@@ -63,23 +68,45 @@ public sealed record Predictions
         };
     }
 
-    /// <summary>For several labels: the share of a case's labels that the model has right, at a threshold of one half.
-    /// </summary>
-    public double ShareRightLabels(int row)
-    {
-        var right = Enumerable.Range(0, Outputs).Count(k => IsSaid(k) == Truth.Has(row, k));
-        return (double)right / Outputs;
+    /// <summary>The log loss of a case whose true outcome got this probability, in nats.</summary>
+    public static double ComputeLoss(double probability) => -Math.Log(Math.Max(probability, SmallestProbability));
 
-        bool IsSaid(int label) => Answers.Span[row * Outputs + label] >= 0.5;
+    /// <summary>One of the <see cref="Outputs"/> of a case.</summary>
+    public double GetAnswer(int row, int output) => Answers.Span[row * Outputs + output];
+
+    /// <summary>For probabilities: whether the event whose probability is this output has happened.</summary>
+    public bool IsPositive(int row, int output) => Truth.Has(row, Truth.Kind == OutcomeKind.Binary ? 1 : output);
+
+    /// <summary>For classes: the first one with the highest probability.</summary>
+    public int FindMostProbable(int row) => FindMostProbable(Answers.Span.Slice(row * Outputs, Outputs));
+
+    /// <summary>The first class with the highest of these probabilities.</summary>
+    public static int FindMostProbable(ReadOnlySpan<double> probabilities) =>
+        probabilities.IndexOf(TensorPrimitives.Max(probabilities));
+
+    /// <summary>For probabilities: the log loss of a case. For several labels, it is their mean.</summary>
+    public double MeasureLoss(int row)
+    {
+        if (Truth.Kind == OutcomeKind.Class)
+            return ComputeLoss(GetAnswer(row, (int)Truth.Labels[row]));
+        var sum = 0.0;
+        for (var k = 0; k < Outputs; k++)
+            sum += ComputeLoss(IsPositive(row, k) ? GetAnswer(row, k) : 1 - GetAnswer(row, k));
+        return sum / Outputs;
     }
 
-    /// <summary>For several labels: the predictions of one of them.</summary>
-    public Predictions SelectLabel(int k)
+    /// <summary>For probabilities: 1 if the answer is right, else 0. For several labels, it is their mean.</summary>
+    /// <param name="threshold">For yes or no: the probability from which a case counts as positive. Several labels
+    /// use one half.</param>
+    public double MeasureAccuracy(int row, double threshold)
     {
-        var rows = Enumerable.Range(0, Truth.Rows);
-        double[] answers = [.. rows.Select(row => Answers.Span[row * Outputs + k])];
-        double[] labels = [.. rows.Select(row => Truth.Has(row, k) ? 1.0 : 0)];
-        return new Predictions(answers, Outcomes.Binary(labels)) { Patients = Patients };
+        if (Truth.Kind == OutcomeKind.Class)
+            return FindMostProbable(row) == Truth.Labels[row] ? 1 : 0;
+        var limit = Truth.Kind == OutcomeKind.Binary ? threshold : 0.5;
+        var right = 0.0;
+        for (var k = 0; k < Outputs; k++)
+            right += GetAnswer(row, k) >= limit == IsPositive(row, k) ? 1 : 0;
+        return right / Outputs;
     }
 
     /// <summary>The answers for the first <paramref name="cases"/>.</summary>

@@ -1,8 +1,7 @@
 //  A histogram of scores
 //      Counts probabilities by their log odds: [-8, 8] in 128 steps of 1/8. Values outside fall into the first or the
 //      last bin.
-//  Source:   area under the curve with ties half: Hanley, McNeil, Radiology 1982;143:29; calibration error as the mean
-//            of |predicted - observed| over groups: Naeini et al., AAAI 2015.
+//  Source:   Ranks.cs; calibration error as the mean of |predicted - observed| over groups: Naeini et al., AAAI 2015.
 //  Error:    for the area, half the share of pairs of a positive and a negative in the same bin. The order within a bin
 //            is unknown.
 
@@ -43,19 +42,8 @@ internal static class ScoreHistogram
         return sum;
     }
 
-    /// <summary>The area and its largest possible error; both NaN if one class is absent.</summary>
     /// <param name="positives">Patients with the label, for each bin.</param>
     /// <param name="negatives">Patients without the label, for each bin.</param>
-    public static (double Auroc, double Error) Area(ReadOnlySpan<long> positives, ReadOnlySpan<long> negatives)
-    {
-        var (pairs, tied, sick, healthy) = (0.0, 0.0, 0L, 0L);
-        for (var bin = 0; bin < Bins; bin++)
-        {
-            pairs += (double)positives[bin] * healthy;
-            tied += (double)positives[bin] * negatives[bin];
-            (sick, healthy) = (sick + positives[bin], healthy + negatives[bin]);
-        }
-        var all = (double)sick * healthy;
-        return all > 0 ? ((pairs + tied / 2) / all, tied / 2 / all) : (double.NaN, double.NaN);
-    }
+    public static Ranks Rank(ReadOnlySpan<long> positives, ReadOnlySpan<long> negatives) =>
+        new([.. negatives, .. positives]);
 }

@@ -3,9 +3,8 @@
 //  Layout:   hospitals; patients; events; comparable pairs, then twice the concordant ones,
 //            ties once, each as a high and a low digit in base weight cap: both are at most
 //            as large as a count of patients; minus the log partial likelihood.
-//  Source:   Harrell et al., JAMA 1982;247:2543 (ModelEvaluation.cs);
+//  Source:   the pairs: Concordance.cs;
 //            the likelihood stratified by hospital: CoxRegression.cs.
-//  Size:     O(n²) for the pairs.
 //  Error:    C-index: none. Partial log loss: at most hospitals/(2N) steps;
 //            a hospital counts at most 35 nats for each patient.
 
@@ -25,7 +24,10 @@ internal sealed class SurvivalCounts(int weightCap) : OutcomeCounts
     {
         (counts[HospitalsAt], counts[PatientsAt]) = (1, hazards.Length);
         counts[EventsAt] = truth.Labels[..hazards.Length].Count(1.0);
-        var (halves, pairs) = ModelEvaluation.Concordance(hazards, truth);
+        // Each pair belongs to two rows.
+        var concordance = new Concordance(hazards, truth);
+        var halves = (long)concordance.Right.Sum();
+        var pairs = (long)concordance.Pairs.Sum() / 2;
         (counts[PairsAt], counts[PairsAt + 1]) = Math.DivRem(pairs, weightCap);
         (counts[HalvesAt], counts[HalvesAt + 1]) = Math.DivRem(halves, weightCap);
         // If hazards are very far apart, the loss can be plus or minus infinity.

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Reports.Comparisons;
 
@@ -14,6 +14,10 @@ public sealed record ComparedMetrics : TestedMetrics
     }
 
     public ComparedMetrics(Metrics metrics) : base(metrics)
+    {
+    }
+
+    private ComparedMetrics(TestedMetrics withIntervals) : base(withIntervals)
     {
     }
 
@@ -48,67 +52,10 @@ public sealed record ComparedMetrics : TestedMetrics
     /// <exception cref="Core.Faults.FaultException">FA-4004: an answer is not finite.</exception>
     public static ComparedMetrics? Of(Predictions predictions, double threshold)
     {
-        var figures = predictions.Truth.Rows == 0 ? null : Evaluate(predictions, threshold);
+        var hasCases = predictions.Truth.Rows > 0;
+        var figures = hasCases ? new ComparedMetrics(ModelEvaluation.Estimate(predictions, threshold)) : null;
         var all = FederatedEvaluation.AddOwn(figures, predictions.Own, fewestPatients: 1);
         return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
-    }
-
-    private static ComparedMetrics Evaluate(Predictions predictions, double threshold)
-    {
-        var metrics = new ComparedMetrics(ModelEvaluation.Of(predictions, threshold));
-        var truth = predictions.Truth;
-        var (scores, labels) = (predictions.Answers.ToArray(), truth.Labels.ToArray());
-        var units = predictions.PatientsOf(truth.Rows) == truth.Rows ? [] : predictions.Patients.ToArray();
-        Interval Share(Func<int, bool> isHit, Func<int, bool> isCase) => RatioEstimate.Share(
-            [.. labels.Select((_, row) => isCase(row) && isHit(row) ? 1.0 : 0)],
-            [.. labels.Select((_, row) => isCase(row) ? 1.0 : 0)], units).Interval;
-        switch (truth.Kind)
-        {
-            case OutcomeKind.Binary:
-                return metrics with
-                {
-                    AurocInterval = RatioEstimate.Auroc(scores, labels, units).Interval,
-                    AccuracyInterval = Share(row => scores[row] >= threshold == (labels[row] == 1), _ => true),
-                    SensitivityInterval = Share(row => scores[row] >= threshold, row => labels[row] == 1),
-                    SpecificityInterval = Share(row => scores[row] < threshold, row => labels[row] == 0),
-                };
-            case OutcomeKind.Class:
-                var classes = truth.Classes;
-                return metrics with
-                {
-                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, truth, units).Interval,
-                    AccuracyInterval = Share(row => MostProbable(scores, row, classes) == labels[row], _ => true),
-                };
-            case OutcomeKind.Labels:
-                double[] shares = [.. Enumerable.Range(0, truth.Rows).Select(predictions.ShareRightLabels)];
-                return metrics with
-                {
-                    MacroAurocInterval = RatioEstimate.MacroAuroc(scores, truth, units).Interval,
-                    AccuracyInterval = RatioEstimate.Share(shares, [.. shares.Select(_ => 1.0)], units).Interval,
-                };
-            case OutcomeKind.Real:
-                var unit = truth.Unit;
-                var squares = RatioEstimate.Mean(
-                    [.. labels.Select((label, row) => Math.Pow(unit * (scores[row] - label), 2))], units).Interval;
-                return metrics with
-                {
-                    RmseInterval = new Interval(Math.Sqrt(Math.Max(0, squares.Low)), Math.Sqrt(squares.High)),
-                };
-            case OutcomeKind.Survival:
-                return metrics with
-                {
-                    CIndexInterval = RatioEstimate.CIndex(scores, truth, units).Interval,
-                };
-            default:
-                throw new InvalidOperationException($"Unknown kind of outcome: {truth.Kind}.");
-        }
-    }
-
-    /// <summary>The number of the class with the highest probability.</summary>
-    public static int MostProbable(ReadOnlySpan<double> answers, int row, int classes)
-    {
-        var own = answers.Slice(row * classes, classes);
-        return own.IndexOf(System.Numerics.Tensors.TensorPrimitives.Max(own));
     }
 
     /// <param name="metrics">Null if the model could not be made.</param>

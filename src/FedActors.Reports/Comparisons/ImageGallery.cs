@@ -72,7 +72,7 @@ public sealed class ImageGallery
         var answers = _answers.Answers.Span;
         if (_classes.IsEmpty)
             return (answers[row] >= _threshold ? 1 : 0, answers[row], Math.Abs(answers[row] - _threshold));
-        var said = ComparedMetrics.MostProbable(answers, row, _classes.Length);
+        var said = _answers.FindMostProbable(row);
         return (said, answers[row * _classes.Length + said], answers[row * _classes.Length + said]);
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;

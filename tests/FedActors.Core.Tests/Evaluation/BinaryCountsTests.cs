@@ -33,7 +33,7 @@ public class BinaryCountsTests
     {
         var figures = Figures([0.501, 0.502], [0, 1]);
         Assert.That((figures.Auroc, figures.AurocError), Is.EqualTo((0.5, 0.5)));
-        Assert.That(BinaryEvaluation.Auroc([0.501, 0.502], [0, 1]), Is.EqualTo(1));
+        Assert.That(Ranks.ComputeAuroc([0.501, 0.502], [0, 1]), Is.EqualTo(1));
     }
 
     [Test]
@@ -41,7 +41,7 @@ public class BinaryCountsTests
     {
         var figures = Figures([0, 1, 1, 0], [0, 1, 0, 1]);
         Assert.That(figures.Auroc, Is.EqualTo(0.5));
-        Assert.That(figures.LogLoss, Is.EqualTo(-Math.Log(BinaryEvaluation.SmallestProbability) / 2).Within(1e-3));
+        Assert.That(figures.LogLoss, Is.EqualTo(-Math.Log(Predictions.SmallestProbability) / 2).Within(1e-3));
         Assert.Throws<ArgumentException>(() => Figures([double.NaN], [0]));
     }
 

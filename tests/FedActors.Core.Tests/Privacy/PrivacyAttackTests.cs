@@ -139,7 +139,7 @@ public sealed class PrivacyAttackTests
             [.. Enumerable.Range(0, patients.Rows)
                 .Select(row => model.Loss(parameters, PatientBatch.Of(patients, [row])))];
         var scores = Losses(members).Concat(Losses(strangers)).Select(loss => Math.Exp(-loss)).ToArray();
-        return BinaryEvaluation.Auroc(scores,
+        return Ranks.ComputeAuroc(scores,
             [.. Enumerable.Repeat(1.0, members.Rows), .. Enumerable.Repeat(0.0, strangers.Rows)]);
     }
 

@@ -1,4 +1,5 @@
 using System.Numerics.Tensors;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;

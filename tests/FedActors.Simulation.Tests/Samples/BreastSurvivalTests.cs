@@ -1,4 +1,5 @@
 using System.Globalization;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;

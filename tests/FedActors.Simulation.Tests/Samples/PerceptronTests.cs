@@ -1,7 +1,7 @@
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using MathNet.Numerics.Statistics;
 

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using FedActors.Actors.Configuration;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;

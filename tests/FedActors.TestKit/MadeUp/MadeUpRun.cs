@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Actors.Configuration;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Validation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;

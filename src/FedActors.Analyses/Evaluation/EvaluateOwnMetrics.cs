@@ -1,0 +1,93 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Numerics;
+using FedActors.Core.Studies;
+
+namespace FedActors.Analyses.Evaluation;
+
+/// <summary>One sum without noise gives the metrics that the job declares, for the final model. The hospitals' program
+/// computes them for its held-out patients.</summary>
+/// <param name="planIn">The job with its inputs decided.</param>
+public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
+
+    public Step? NextStep(State state)
+    {
+        var plan = planIn(state);
+        if (state.Sums > 0 || EvaluateModel.FindObstacle(plan, state) is not null)
+            return null;
+        return new SumStep("evaluate", plan, new OwnMetricsQuestion(plan, state.Weights));
+    }
+
+    public State Fold(State state, OpenSum sum) =>
+        state.With(new OwnMetricTotals(sum.Totals[^1], [.. sum.Totals[..^1].Select(total => (long)total)]));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var plan = planIn(state);
+        var totals = state.Find<OwnMetricTotals>();
+        var obstacle = totals?.Failures > 0 ? EvaluateModel.DescribeFailures(totals.Failures) : null;
+        if (totals is null || obstacle is not null)
+            return result.Warn(FaultNumber.NotEvaluated, "The hospitals did not compute the job's own metrics for the "
+                + $"final model. {obstacle ?? EvaluateModel.FindObstacle(plan, state)}");
+        var fewest = FederatedEvaluation.FindFewestPatients(plan);
+        foreach (var sums in FederatedEvaluation.ReadOwn(plan, totals.Counts))
+            result = Publish(sums, fewest, result);
+        if (result.Metrics is not { Own.IsEmpty: false })
+            return result;
+        return result.Explain("The hospitals' program computed the declared metrics. Each is a mean over the held-out "
+            + "patients of all hospitals, with Student's interval.");
+    }
+
+    private static JobResult Publish(MetricSums sums, int fewest, JobResult result)
+    {
+        var name = sums.Metric.Name;
+        if (sums.Estimate(fewest) is not { } own)
+            return result.Warn(FaultNumber.NotEvaluated, $"The result has no '{name}', because the program sent it for "
+                + $"fewer than {fewest} held-out patients. Send it under this name, or hold out more patients.");
+        var undefined = sums.Tested - sums.Patients;
+        if (undefined > 0)
+            result = result.Warn(FaultNumber.MetricIncomplete,
+                $"The program gave no '{name}' for some held-out patients. The mean leaves them out.");
+        if (undefined > 0 && undefined < result.MinimumCount)
+            own = own with { Patients = double.NaN };
+        if (own.FindInterval() is null)
+            result = result.Warn(FaultNumber.MetricIncomplete, $"'{name}' has no interval, because the program sent "
+                + "one mean for a hospital. Send one value for each held-out patient.");
+        if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
+            result = result.Warn(FaultNumber.MetricIncomplete, $"The range of '{name}' is so wide that its values were "
+                + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
+        var metrics = result.Metrics ?? new TestedMetrics { N = sums.Tested };
+        return result with
+        {
+            Metrics = metrics with { Own = metrics.Own.Add(own) },
+            Evaluation = result.Evaluation ?? new TestedPatients(HeldOut: true, sums.Tested),
+        };
+    }
+
+    /// <param name="Failures">The hospitals that could not apply the model.</param>
+    private sealed record OwnMetricTotals(double Failures, long[] Counts);
+
+    // The sums of each metric, then 1 if the hospital could not apply the model.
+    private sealed record OwnMetricsQuestion(JobPlan Plan, GlobalModel Weights) : ITableQuestion
+    {
+        public int Length => MetricSums.Length * Plan.Evaluation.Metrics.Length + 1;
+
+        public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+        {
+            // A job that only tests a finished model holds nobody out, and tests everybody.
+            if ((Plan.IsSum ? patients.Train : patients.Test).Usable(Preparation.Of(Plan.Model)).Count == 0)
+                return;
+            var counts = new long[Length];
+            var predictions = await FinalPredictions.GetAsync(patients, Plan, Weights, stop);
+            counts[^1] = predictions is null ? 1 : 0;
+            foreach (var (k, sums) in (predictions?.Own ?? []).Index())
+                sums.Write(counts.AsSpan(k * MetricSums.Length));
+            Array.ConvertAll(counts, count => (double)count).CopyTo(answer);
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using System.Runtime.CompilerServices;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Analyses.Evaluation;
+
+/// <summary>Applies the final model at a hospital. A program may need a long time, so all sums share one run.</summary>
+internal static class FinalPredictions
+{
+    private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
+
+    /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
+    public static Predictor CreatePredictor(JobPlan plan, GlobalModel weights, bool usesHeldOut) => (patients, stop) =>
+        (usesHeldOut ? patients.Test : patients.Train).Usable(Preparation.Of(plan.Model)).Count == 0
+            ? new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)))
+            : GetAsync(patients, plan, weights, stop);
+
+    /// <summary>Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its
+    /// model.</summary>
+    public static async ValueTask<Predictions?> GetAsync(
+        JobPatients patients, JobPlan plan, GlobalModel weights, CancellationToken stop)
+    {
+        Known.TryGetValue(patients, out var known);
+        if (known?.Plan == PlanHash.Of(plan) && known.Weights == weights.Hash)
+            return known.Rows;
+        var rows = await PredictAsync(patients.Trainer, plan, weights, stop);
+        Known.AddOrUpdate(patients, new Predicted(PlanHash.Of(plan), weights.Hash, rows));
+        if (rows is not null)
+            patients.OnTested?.Invoke(plan, weights, rows);
+        return rows;
+    }
+
+    private static async ValueTask<Predictions?> PredictAsync(
+        ITrainer trainer, JobPlan plan, GlobalModel weights, CancellationToken stop)
+    {
+        try
+        {
+            if ((await trainer.PrepareAsync(plan, stop)).Fault is not null)
+                return null;
+            var rows = await trainer.PredictAsync(weights.As(plan.Model.Layout).ParameterBytes(), stop);
+            return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Predicted(Digest Plan, Digest Weights, Predictions? Rows);
+}

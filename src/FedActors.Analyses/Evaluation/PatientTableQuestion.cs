@@ -1,0 +1,91 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Analyses.Evaluation;
+
+/// <summary>Describes the columns of the patients who trained a model.</summary>
+internal sealed class PatientTableQuestion : ITableQuestion
+{
+    public const int UsedAt = 0, HeldOutAt = 1, RowsAt = 2, EventRowsAt = 3;
+
+    // Nobody reads a longer table.
+    public const int MostInputs = 100;
+
+    private const int ColumnsAt = 4;
+
+    private readonly Preparation _preparation;
+    private readonly bool _isOfProgram;
+    private readonly int _counts = ColumnsAt;
+
+    /// <inheritdoc cref="FilledValues(JobPlan, JobPlan)"/>
+    public PatientTableQuestion(JobPlan job, JobPlan plan)
+    {
+        _preparation = Preparation.Of(plan.Model);
+        _isOfProgram = plan.Model.IsUnknownProgram;
+        HasEvents = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
+        foreach (var input in ListColumns())
+        {
+            Columns.Add(new ColumnTally(input, _counts, 2 * Columns.Count));
+            _counts += Columns[^1].Counts;
+        }
+        Filled = new FilledValues(job, plan);
+        _counts += Filled.Length;
+    }
+
+    /// <summary>Their counts are the last ones of the tally.</summary>
+    public FilledValues Filled { get; }
+
+    public bool HasEvents { get; }
+
+    /// <summary>The first one is the outcome, or the time of survival.</summary>
+    public List<ColumnTally> Columns { get; } = [];
+
+    public int InputsLeftOut => Math.Max(0, _preparation.Inputs.Length - MostInputs);
+
+    public int Length => CreateTally().Length;
+
+    public Tally CreateTally() => Tally.Create(_counts, 2 * Columns.Count);
+
+    public Readiness Check(JobPatients patients) =>
+        new(PreparedTable.Missing(ListNeededColumns(), patients.Train.Table), 1);
+
+    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+    {
+        var tally = CreateTally();
+        var used = patients.Train.Usable(_preparation);
+        var heldOut = patients.Test.Usable(_preparation);
+        tally.Counts[UsedAt] = used.Count;
+        tally.Counts[HeldOutAt] = heldOut.Count;
+        tally.Counts[RowsAt] = used.Rows.Length;
+        if (HasEvents && used.Table.Find(_preparation.Target.Name) is { } outcome)
+            tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
+        var values = new double[used.Rows.Length];
+        foreach (var column in Columns)
+            column.Count(used, values, tally);
+        Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
+        tally.Write(answer.Span);
+        return ValueTask.CompletedTask;
+    }
+
+    private IEnumerable<string> ListNeededColumns() =>
+        _isOfProgram ? _preparation.Target.Columns : _preparation.ListColumns();
+
+    private IEnumerable<InputPlan> ListColumns()
+    {
+        var target = _preparation.Target;
+        if (target.Time.Length > 0)
+            yield return new InputPlan(target.Time);
+        foreach (var label in target.Kind == OutcomeKind.Labels ? target.Columns : [])
+            yield return new InputPlan(label);
+        if (target.Kind == OutcomeKind.Class)
+            yield return new InputPlan(target.Name) { Kind = ColumnKind.Category, Values = target.Classes };
+        else if (target.Name.Length > 0)
+            yield return new InputPlan(target.Name) { Centre = target.Centre };
+        // Only a program knows what its columns mean.
+        if (_isOfProgram)
+            yield break;
+        foreach (var input in _preparation.Inputs.Take(MostInputs))
+            yield return input with { Transform = Transform.None };
+    }
+}
