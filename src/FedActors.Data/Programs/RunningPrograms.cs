@@ -19,7 +19,7 @@ internal sealed class RunningPrograms(HospitalPrograms settings) : IProgramTurns
 
     public async Task RunAsync(ProgramTrainer trainer, Func<Task> work, CancellationToken stop)
     {
-        var program = new Running(trainer.Folder, trainer.UsesGpus, trainer.EndProgramAsync);
+        var program = new Running(trainer.Folder, trainer.Choice.Program.Gpus > 0, trainer.Tasks.EndProgramAsync);
         try
         {
             await Begin(program);
@@ -100,7 +100,7 @@ internal sealed class RunningPrograms(HospitalPrograms settings) : IProgramTurns
     [
         .. from program in settings.All
            from folder in WorkFolder.List(Path.Combine(settings.Folder, program.Name))
-           where WorkFolder.MayHaveProcess(folder)
+           where ProgramProcess.HasRecord(folder)
            select new Running(folder, program.Gpus > 0, () => WorkFolder.EndProcessesAsync(folder)),
     ];
 

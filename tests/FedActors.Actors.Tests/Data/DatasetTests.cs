@@ -1,7 +1,6 @@
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Site;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
@@ -14,6 +13,9 @@ namespace FedActors.Actors.Tests.Data;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DatasetTests : IDisposable
 {
+    private const string Program = "model { kind = external, trainer = script, tensors = [\"weight 1\"], "
+        + "start = \"0000000000000000000000000000000000000000000000000000000000000000\" }";
+
     private const string Declared = """
         dictionary {
           age { type = number, minimum = 0, maximum = 110, step = 5, missing = [999] }
@@ -51,7 +53,7 @@ public sealed class DatasetTests : IDisposable
         var after = await Open(Start());
 
         Assert.That(Rows(after), Has.Count.EqualTo(100).And.EqualTo(Rows(before)));
-        Assert.That(after.Train.GroupOf(0, 3).Rows, Is.EqualTo(before.Train.GroupOf(0, 3).Rows));
+        Assert.That(after.Train.Table.Lots!.Value, Is.EqualTo(before.Train.Table.Lots!.Value));
     }
 
     [Test]
@@ -77,7 +79,7 @@ public sealed class DatasetTests : IDisposable
         await jobs[1].CloseAsync();
 
         Assert.That(jobs.Select(job => Rows(job).Count), Is.EqualTo((int[])[100, 30]));
-        var trainers = jobs.Select(job => ((ITrainsTables)job.Trainer).Tables);
+        var trainers = jobs.Select(job => job.Trainer);
         Assert.That(trainers, Is.Unique);
     }
 
@@ -116,8 +118,8 @@ public sealed class DatasetTests : IDisposable
     }
 
     [TestCase("inputs = [age]", "age died")]
-    [TestCase("model.kind = cnn, patients = 100", "age sex died")]
-    [TestCase("model.kind = cnn, patients = 100, inputs = [age]", "age died")]
+    [TestCase(Program + ", patients = 100", "age sex died")]
+    [TestCase(Program + ", patients = 100, inputs = [age]", "age died")]
     public async Task A_model_or_a_program_gets_no_other_columns(string keys, string columns) => Assert.That(
         (await Open(Start(), keys)).Train.Table.Columns.Select(column => column.Name), Is.EqualTo(columns.Split(' ')));
 
