@@ -1,4 +1,3 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Numerics;
 using FedActors.Reports;

@@ -11,7 +11,6 @@ using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
-using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
 using Spectre.Console;
 using static FedActors.Cli.CommandOptions;
@@ -252,7 +251,7 @@ internal static partial class DataCommands
             table = model.Known(table);
             ImmutableArray<string> folders = [.. images.Select(Path.GetFullPath), .. FoldersOf(files)];
             var numbers = model.Predict(table);
-            var answers = AnswersOf(model, numbers, table.Rows);
+            var answers = AnswersOf(model, numbers);
             if (page is not null)
             {
                 var html = ImagePage.Render(model, table, numbers, folders, cancel);
@@ -319,12 +318,12 @@ internal static partial class DataCommands
             .Append(Environment.CurrentDirectory).Distinct()];
 
     // Write the name of the class. Without an answer, the cell stays empty.
-    private static object?[] AnswersOf(TrainedModel model, double[] answers, int rows)
+    private static object?[] AnswersOf(TrainedModel model, double[] answers)
     {
         if (model.Model.Outcome != OutcomeKind.Class)
             return [.. answers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
         var classes = model.Model.Classes;
-        return [.. answers.Chunk(classes.Length).Take(rows).Select(own => classes[Predictions.FindMostProbable(own)])];
+        return [.. answers.Chunk(classes.Length).Select(own => classes[Predictions.FindMostProbable(own)])];
     }
 
     internal static StreamWriter Create(string path)

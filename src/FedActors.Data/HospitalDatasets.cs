@@ -94,7 +94,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         try
         {
             var model = $"{weights.As(job.Model.Layout).ParametersHash}";
-            snapshots.KeepTest(job.Name, OwnTest.Measure(job, model, rows, isHeldOut));
+            snapshots.KeepTest(job.Name, OwnTest.Measure(model, rows, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -1,4 +1,3 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;

@@ -7,6 +7,7 @@ using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Aggregation;
+using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;

@@ -15,14 +15,14 @@ public sealed record OwnTest(string WeightsSha256, int Patients, bool IsHeldOut,
     /// <param name="Interval">With 95 % confidence; null if it is not known.</param>
     public sealed record Figure(string Metric, double Value, Interval? Interval);
 
-    public static OwnTest Measure(JobPlan plan, string weightsSha256, Predictions rows, bool isHeldOut)
+    public static OwnTest Measure(string weightsSha256, Predictions rows, bool isHeldOut)
     {
-        var metrics = ModelEvaluation.Of(rows);
         var hasOutcomes = rows.Truth.Kind != OutcomeKind.Nothing && rows.Truth.Rows > 0;
         // No leading metric depends on the threshold.
-        var tested = hasOutcomes ? ModelTest.Run(plan, rows, threshold: 0.5).Metrics : null;
-        var figures = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric))).Select(metric =>
-            new Figure(metric.Name, metrics.Of(metric), metrics.FindInterval(metric) ?? tested?.FindInterval(metric)));
+        var ofOutcomes = hasOutcomes ? ModelEvaluation.Estimate(rows) : null;
+        var metrics = FederatedEvaluation.AddOwn(ofOutcomes, rows.Own, fewestPatients: 1) ?? new Metrics();
+        var figures = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)))
+            .Select(metric => new Figure(metric.Name, metrics.Of(metric), metrics.FindInterval(metric)));
         var patients = hasOutcomes ? rows.PatientsOf(rows.Truth.Rows) : (int)metrics.N;
         return new OwnTest(weightsSha256, patients, isHeldOut, [.. figures]);
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;

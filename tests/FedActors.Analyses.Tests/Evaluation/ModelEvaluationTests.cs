@@ -1,6 +1,7 @@
 using FedActors.Analyses.Evaluation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 
@@ -65,6 +66,18 @@ public class ModelEvaluationTests
     [Test]
     public void As_many_answers_as_patients_are_asked_for() =>
         Assert.That(() => Evaluated([1, 2], Outcomes.Class([0, 1], 2)), Throws.ArgumentException);
+
+    [Test]
+    public void A_hospital_keeps_the_metric_of_a_program_that_sends_no_predictions()
+    {
+        var dice = new Metric("dice", 0, 1, true);
+        var rows = new Predictions(default, Outcomes.None(0)) { Own = [MetricSums.AddValues(dice, [0.5, 0.75, 1])] };
+
+        var test = OwnTest.Measure("weights", rows, isHeldOut: true);
+
+        Assert.That(test.Patients, Is.EqualTo(3));
+        Assert.That(test.Figures.Single().Value, Is.EqualTo(0.75));
+    }
 
     private static Metrics Evaluated(double[] answers, Outcomes truth) =>
         ModelEvaluation.Of(new Predictions(answers, truth));
