@@ -6,6 +6,9 @@ namespace FedActors.Analyses.Describe;
 /// <summary>The sum of some numbers and the sum of their squares, as a part of an answer.</summary>
 internal static class MomentSums
 {
+    // Each hospital rounds its sum of squares. That changes the variance by at most this.
+    private static readonly double RoundingError = Math.ScaleB(1, -WideNumbers.FractionBits);
+
     /// <summary>Each of the two sums has a high and a low part.</summary>
     public static int Length { get; } = WideNumbers.Measure(4);
 
@@ -23,7 +26,8 @@ internal static class MomentSums
         var sum = parts[0] + parts[1];
         var squares = (parts[2] + parts[3]) << WideNumbers.FractionBits;
         var difference = count * squares - sum * sum;
-        return (Math.ScaleB((double)sum, -WideNumbers.FractionBits) / count,
-            Math.ScaleB((double)difference / count / count, -2 * WideNumbers.FractionBits));
+        var mean = Math.ScaleB((double)sum, -WideNumbers.FractionBits) / count;
+        var variance = Math.ScaleB((double)difference / count / count, -2 * WideNumbers.FractionBits);
+        return (mean, variance > RoundingError ? variance : 0);
     }
 }

@@ -69,7 +69,7 @@ internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, do
         var counts = sums[CountsAt..(Length - 1)].ToArray();
         var known = counts.Sum();
         var (distance, variance) = MomentSums.Read((long)known, sums);
-        var deviation = Math.Sqrt(Math.Max(0, variance * known / (known - 1)));
+        var deviation = Math.Sqrt(variance * known / (known - 1));
         var quartiles = Array.ConvertAll(Shares, share => Interpolate(counts, share * (known - 1)));
         return new NumberSummary(known, Centre + distance, deviation,
             [.. quartiles.Select(quartile => quartile.Value)], quartiles.Max(quartile => quartile.Error));

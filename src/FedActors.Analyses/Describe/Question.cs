@@ -157,7 +157,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
             words.Add(new ValueCount(value, (long)sums[WordsAt + k]));
         var isBinary = sums[OthersAt] == 0 && Input.Kind != ColumnKind.Category;
         return new ColumnSummary(
-            Input.Column, known, isBinary, mean, Math.Sqrt(Math.Max(0, variance)), words.ToImmutable());
+            Input.Column, known, isBinary, mean, Math.Sqrt(variance), words.ToImmutable());
     }
 
     /// <summary>Finds the rows that the summary does not count as known.</summary>

@@ -80,7 +80,9 @@ public class PreparationStatisticsTests
         var question = new BaselineQuestion(model, [0.5]);
         var sums = new double[question.Length];
         question.Count(new Records(table, [0], [0]), sums);
-        Assert.That(sums.All(sum => sum == 0), Is.EqualTo(isLeftOut));
+        var ofNobody = new double[question.Length];
+        question.Count(new Records(table, [], []), ofNobody);
+        Assert.That(sums.SequenceEqual(ofNobody), Is.EqualTo(isLeftOut));
     }
 
     [Test]
