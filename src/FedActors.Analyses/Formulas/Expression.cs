@@ -100,7 +100,7 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
     }, this);
 
     /// <summary>The values of some rows, in their order.</summary>
-    public double[] Evaluate(Records records) => [.. records.Rows.Select(Bind(records.Table))];
+    public double[] Evaluate(Records records) => records.Map(Bind(records.Table));
 
     private static Func<int, double> BindLevels(Table table, DeclaredColumn declared)
     {

@@ -171,7 +171,7 @@ internal sealed class CohortCounts(Selection selection, double[] numbers)
 
     private static void AddLosses(Selection selection, Records records, double[] counts)
     {
-        var reasons = Array.ConvertAll(records.Rows, selection.BindReasons(records.Table).Invoke);
+        var reasons = records.Map(selection.BindReasons(records.Table));
         var patients = records.Patients.Zip(reasons).Where(row => row.Second >= 0)
             .GroupBy(row => row.First, row => row.Second);
         var staying = records.Patients.Where((_, row) => reasons[row] < 0).ToHashSet();

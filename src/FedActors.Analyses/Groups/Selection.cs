@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
@@ -26,6 +27,7 @@ internal sealed class Selection
     private readonly List<RowRule> _rowRules = [];
     private readonly List<ValueRule> _valueRules = [];
     private readonly List<Grouping> _groupings = [];
+    private readonly ConditionalWeakTable<Records, Records> _kept = [];
 
     public IReadOnlyList<Expression> Needed => _needed;
 
@@ -135,12 +137,12 @@ internal sealed class Selection
     /// <summary>The rows that the filter has kept, and that only test a model.</summary>
     public Records ListHeldOut(JobPatients patients) => UsesHeldOut ? patients.Test.Where(_ => false) : patients.Test;
 
-    /// <summary>The rows that break no rule.</summary>
-    public Records Keep(Records records)
+    /// <summary>The rows that break no rule. All sums of a job share them, so add no rule afterwards.</summary>
+    public Records Keep(Records records) => _kept.GetValue(records, all =>
     {
-        var findReason = BindReasons(records.Table);
-        return records.Where(row => findReason(row) < 0);
-    }
+        var findReason = BindReasons(all.Table);
+        return all.Where(row => findReason(row) < 0);
+    });
 
     /// <summary>Gives the place of the first rule that a row breaks; -1 if it breaks none.</summary>
     public Func<int, int> BindReasons(Table table)

@@ -133,7 +133,7 @@ internal sealed record FitMethod(Family? Family, int Columns)
     {
         if (Model is not null)
             return rows;
-        var scaled = rows.Rescale(fit.Moments!.Centres, fit.Moments.Scales, rows.Weights, rows.Offsets);
+        var scaled = rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales);
         return HasOwnIntercepts ? OwnIntercept.Absorb(FindFamily(fit, point), scaled, point[..Columns]) : scaled;
     }
 

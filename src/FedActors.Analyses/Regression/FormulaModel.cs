@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
@@ -12,6 +13,7 @@ namespace FedActors.Analyses.Regression;
 internal sealed class FormulaModel
 {
     private readonly FitMethod _method;
+    private readonly ConditionalWeakTable<Records, PatientTable> _tables = [];
 
     /// <param name="method">Without its columns, which follow from the formula and the first sum.</param>
     /// <exception cref="FaultException">FA-1070: the formula does not suit the family.</exception>
@@ -56,9 +58,22 @@ internal sealed class FormulaModel
     public FitMethod CreateMethod(Design design) =>
         _method with { Columns = design.Columns.Length, HasIntercept = design.HasIntercept };
 
+    /// <summary>The rows of a fit. All sums of a job share them, because they take longer than a sum.</summary>
     /// <param name="records">They have every value.</param>
     /// <param name="weights">One for each record; null if each counts once.</param>
     public PatientTable Tabulate(Design design, Records records, double[]? weights)
+    {
+        ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
+        var isKnown = _tables.TryGetValue(records, out var known) && known.FeatureNames.SequenceEqual(names)
+            && known.Weights.AsSpan().SequenceEqual(weights);
+        if (isKnown)
+            return known!;
+        var table = Evaluate(design, names, records, weights);
+        _tables.AddOrUpdate(records, table);
+        return table;
+    }
+
+    private PatientTable Evaluate(Design design, ImmutableArray<string> names, Records records, double[]? weights)
     {
         var labels = Outcome.Evaluate(records);
         var outcomes = Survival is null
@@ -69,8 +84,7 @@ internal sealed class FormulaModel
         foreach (var values in Formula.Offsets.Select(offset => offset.Evaluate(records)))
             offsets = offsets is null ? values : [.. offsets.Zip(values, (sum, value) => sum + value)];
         var patients = records.HasSeveralRows ? records.Patients : null;
-        return new PatientTable(
-            [.. design.Columns.Select(one => one.Name)], design.Evaluate(records), outcomes, patients)
+        return new PatientTable(names, design.Evaluate(records), outcomes, patients)
         {
             Weights = weights,
             Offsets = offsets,

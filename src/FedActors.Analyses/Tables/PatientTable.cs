@@ -21,6 +21,7 @@ public sealed class PatientTable
     private double[]? _singleSquaredNorms;
     private float[]? _singleValues;
     private double? _largestCurvature;
+    private Standardised? _standardised;
 
     /// <param name="features">Names of the columns, in order.</param>
     /// <param name="values">Row-major, labels.Length × features.Length, all finite.
@@ -117,6 +118,17 @@ public sealed class PatientTable
             TensorPrimitives.Divide<double>(into, scales, into);
         }
         return new PatientTable(FeatureNames, values, Outcomes, _unitOfRow) { Weights = weights, Offsets = offsets };
+    }
+
+    /// <summary>As <see cref="Rescale"/>, with the table's own weights and offsets. The last result is kept, because
+    /// each step of a fit needs the same.</summary>
+    internal PatientTable Standardise(double[] centres, double[] scales)
+    {
+        if (_standardised is { } known && known.Centres.SequenceEqual(centres) && known.Scales.SequenceEqual(scales))
+            return known.Table;
+        var table = Rescale(centres, scales, Weights, Offsets);
+        _standardised = new Standardised(centres, scales, table);
+        return table;
     }
 
     /// <summary>The same rows, as if each were a patient of its own.</summary>
@@ -263,4 +275,6 @@ public sealed class PatientTable
                 squares[row] = ActivationKernels.SquaredNorm(values + (nint)row * Features, Features);
         return squares;
     }
+
+    private sealed record Standardised(double[] Centres, double[] Scales, PatientTable Table);
 }

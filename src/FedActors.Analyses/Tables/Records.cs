@@ -49,10 +49,24 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
         return new Records(all[0].Table, rows, patients);
     }
 
+    /// <summary>A value for each record, from its row of the table. The rows are read <see cref="InTableOrder"/>.
+    /// </summary>
+    internal T[] Map<T>(Func<int, T> read)
+    {
+        var ordered = InTableOrder;
+        var values = new T[Rows.Length];
+        for (var i = 0; i < values.Length; i++)
+            values[ordered.Places[i]] = read(ordered.Rows[i]);
+        return values;
+    }
+
     /// <summary>The records whose row of the table is kept.</summary>
     internal Records Where(Func<int, bool> isKept)
     {
-        var own = Enumerable.Range(0, Rows.Length).Where(i => isKept(Rows[i])).ToArray();
+        var kept = Map(isKept);
+        if (!kept.AsSpan().Contains(false))
+            return this;
+        var own = Enumerable.Range(0, Rows.Length).Where(i => kept[i]).ToArray();
         var (patients, number) = (new int[own.Length], -1);
         for (var i = 0; i < own.Length; i++)
             patients[i] = i > 0 && Patients[own[i]] == Patients[own[i - 1]] ? number : ++number;
