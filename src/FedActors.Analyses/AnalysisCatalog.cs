@@ -1,10 +1,10 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
-using FedActors.Analyses.Validation;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
