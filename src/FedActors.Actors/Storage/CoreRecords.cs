@@ -54,7 +54,7 @@ internal static class CoreRecords
         Part<RoundRecord>(
             "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
             "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
-        Part<Core.Rounds.Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
+        Part<Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
         Part<Metrics>(
             "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
             "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
 

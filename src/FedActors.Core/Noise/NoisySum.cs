@@ -1,4 +1,6 @@
 using System.Buffers;
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Noise;
 

@@ -1,5 +1,11 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Noise;
 

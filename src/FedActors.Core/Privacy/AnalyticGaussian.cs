@@ -7,8 +7,8 @@
 //  Error:    sigma, epsilon and delta are rounded up. They exceed the exact value by at most a relative 1e-13, plus
 //            double rounding (for epsilon near 0: by 1e-13 mu).
 
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 using MathNet.Numerics.Integration;
 
 namespace FedActors.Core.Privacy;

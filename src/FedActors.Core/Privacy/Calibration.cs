@@ -5,8 +5,9 @@
 //  Error:    the accountant has checked the answer itself, and it meets the target. Noise that is smaller by a relative
 //            1e-9 (privacy-loss distributions: 1e-6) does not.
 
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

@@ -8,8 +8,9 @@
 //  Proof:    CounterSource.md
 
 using System.Security.Cryptography;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

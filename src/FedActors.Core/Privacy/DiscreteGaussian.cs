@@ -13,6 +13,7 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,4 +1,6 @@
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

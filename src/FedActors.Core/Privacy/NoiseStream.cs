@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 
@@ -8,7 +8,7 @@ namespace FedActors.Core.Privacy;
 /// The random numbers for all steps of one charge: exact discrete Gaussians, and random words for the choice of
 /// patients. The key comes from the operating system's generator and is wiped at the end. Not thread-safe.
 /// </summary>
-internal sealed class NoiseStream : IDisposable
+public sealed class NoiseStream : IDisposable
 {
     private const int Most = 32 * GaussianBlock.Size;
 

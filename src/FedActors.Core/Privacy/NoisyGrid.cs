@@ -11,8 +11,9 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

@@ -10,7 +10,7 @@
 //            unless 2^18 points are too few for that.
 
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Privacy;
 

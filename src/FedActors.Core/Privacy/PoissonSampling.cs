@@ -11,6 +11,7 @@
 
 using System.Numerics;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

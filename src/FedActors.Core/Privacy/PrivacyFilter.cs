@@ -7,7 +7,8 @@
 //  Proof:    PrivacyFilter.md
 
 using System.Globalization;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

@@ -11,7 +11,9 @@
 //  Size:     one entry for each grant. The records themselves are not kept in memory.
 
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,5 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,5 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

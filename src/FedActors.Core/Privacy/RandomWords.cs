@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Privacy;
 

@@ -8,8 +8,8 @@
 //            most a relative 1e-11.
 
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Privacy;
 

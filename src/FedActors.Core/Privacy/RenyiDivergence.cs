@@ -6,8 +6,8 @@
 //            RdpAccountant.md. Between two integers, the bound of the larger one is used.
 //  Error:    within a relative 2^-40, rounded up.
 
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Privacy;
 

@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Results;
 
@@ -49,15 +48,6 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>Statistical tests; null if the analysis makes none.</summary>
     public ImmutableArray<ResultTest>? Tests { get; init; }
 
-    /// <summary>How a regression predicts for new patients; null if it cannot.</summary>
-    public Score? Score { get; init; }
-
-    /// <summary>How the final model did in the hospitals' test.</summary>
-    public TestedMetrics? Metrics { get; init; }
-
-    /// <summary>Who the <see cref="Metrics"/> come from.</summary>
-    public TestedPatients? Evaluation { get; init; }
-
     public ImmutableArray<ResultTable> Tables { get; init; } = [];
 
     public ImmutableArray<ResultCurve> Curves { get; init; } = [];
@@ -79,24 +69,24 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>Counts above 0 and below this number are hidden.</summary>
     public int MinimumCount { get; init; }
 
-    public TrainingSummary? Training { get; init; }
-
-    /// <summary>The round of training with the best model, if the job keeps that one; 0 is the initial model.</summary>
-    public int? KeptRound { get; init; }
-
     /// <summary>Everything that a prediction needs except the weights; null for a job without a model.</summary>
     public JsonObject? Model { get; init; }
 
-    /// <summary>The <see cref="ModelHash"/>, which covers the weights and their meaning; null without weights.
-    /// </summary>
+    /// <summary>Covers the weights and their meaning; null without weights.</summary>
     public string? ModelSha256 { get; init; }
 
     /// <summary>Identifies the weights, as the hub stores them; null for a job without a model.</summary>
     public string? WeightsSha256 { get; init; }
 
-    /// <summary>The job with everything that its sums have decided. It is not published.</summary>
+    /// <summary>SHA-256 of the model's parameters, which hospitals sign; default without weights. It is not published.
+    /// </summary>
     [JsonIgnore]
-    public JobPlan? Plan { get; init; }
+    public Digest Parameters { get; init; }
+
+    // The keys that only one analysis knows. The serializer needs a dictionary that it can fill.
+    [JsonInclude]
+    [JsonExtensionData]
+    internal Dictionary<string, JsonElement>? Parts { get; set; }
 
     /// <summary>Reads <see cref="ToBytes"/>.</summary>
     public static JobResult Parse(ReadOnlySpan<byte> bytes) =>
@@ -128,16 +118,38 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     public ResultCurve? FindCurve(string name) => Curves.FirstOrDefault(curve => curve.Name == name);
 
-    /// <summary>The result of a job that trains the model of this plan.</summary>
-    public JobResult WithModel(JobPlan decided) =>
-        this with { Plan = decided, Model = ModelSettings.Describe(decided) };
-
-    /// <summary>The result with the hashes of these weights. They belong to the model of <see cref="Plan"/>.</summary>
-    public JobResult WithWeights(GlobalModel weights) => this with
+    /// <summary>The result with a key of the analysis's own. It replaces an earlier value of that key.</summary>
+    /// <param name="options">Null for <see cref="ResultJson"/>.</param>
+    public JobResult With<T>(string key, T part, JsonSerializerOptions? options = null)
     {
-        ModelSha256 = $"{ModelHash.Of(Plan!.Model, weights.As(Plan.Model.Layout).ParametersHash)}",
-        WeightsSha256 = $"{weights.Hash}",
-    };
+        var parts = new Dictionary<string, JsonElement>(Parts ?? [])
+        {
+            [key] = JsonSerializer.SerializeToElement(part, options ?? ResultJson.Compact),
+        };
+        return this with { Parts = parts };
+    }
+
+    /// <summary>The value of a key of the analysis's own; the default if the result has no such key.</summary>
+    /// <inheritdoc cref="With" path="/param"/>
+    public T? Find<T>(string key, JsonSerializerOptions? options = null)
+    {
+        if (Parts is null || !Parts.TryGetValue(key, out var part))
+            return default;
+        return part.Deserialize<T>(options ?? ResultJson.Compact);
+    }
+
+    /// <summary>The result with the hashes of these weights.</summary>
+    /// <param name="weights">As the job's state holds them.</param>
+    public JobResult WithWeights(IJobModel model, GlobalModel weights)
+    {
+        var parameters = model.ReadParameters(weights).Hash;
+        return this with
+        {
+            Parameters = parameters,
+            ModelSha256 = $"{model.Identify(parameters)}",
+            WeightsSha256 = $"{weights.Hash}",
+        };
+    }
 
     /// <summary>The result with one more key in its <see cref="Model"/>.</summary>
     public JobResult AddToModel(string key, JsonNode value)

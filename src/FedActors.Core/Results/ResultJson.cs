@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -30,41 +29,16 @@ public static class ResultJson
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
             RespectRequiredConstructorParameters = true,
             RespectNullableAnnotations = true,
-            Converters = { new DoubleOrNull(), new MetricOrNull(), new IntervalAsList() },
+            Converters = { new DoubleOrNull(), new MetricOrNull() },
         };
         // A key that is left out for null cannot be required.
         options.TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(type =>
         {
             foreach (var property in type.Properties.Where(property => property.IsSetNullable))
                 property.IsRequired = false;
-        }).WithAddedModifier(PreferOwnMetrics);
+        });
         options.MakeReadOnly();
         return options;
-    }
-
-    // A declared metric takes the keys of a built-in one with its name. Without declared metrics, there is no list.
-    private static void PreferOwnMetrics(JsonTypeInfo type)
-    {
-        if (!type.Type.IsAssignableTo(typeof(Metrics)))
-            return;
-        foreach (var property in type.Properties.Where(property => !property.IsExtensionData))
-        {
-            var name = property.Name.Replace("Interval", "", StringComparison.Ordinal);
-            property.ShouldSerialize = (metrics, value) => value is not (null or ImmutableArray<OwnMetric> and [])
-                && !((Metrics)metrics).Own.Any(own => own.Metric.Name == name);
-        }
-    }
-
-    // [low, high]
-    private sealed class IntervalAsList : JsonConverter<Interval>
-    {
-        public override Interval Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            JsonSerializer.Deserialize<double[]>(ref reader, options) is [var low, var high]
-                ? new Interval(low, high)
-                : throw new JsonException("An interval has two ends.");
-
-        public override void Write(Utf8JsonWriter writer, Interval value, JsonSerializerOptions options) =>
-            JsonSerializer.Serialize(writer, (double[])[value.Low, value.High], options);
     }
 
     // If the key is present, null means NaN.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Core.Results;
 
@@ -22,10 +21,6 @@ public sealed record PatientCounts(
 
 /// <param name="Reason"><c>where</c>, or the value that these patients lack.</param>
 public sealed record LeftOutPatients(string Reason, double Patients);
-
-/// <summary>The patients that tested the final model.</summary>
-/// <param name="HeldOut">False if they also trained it.</param>
-public sealed record TestedPatients(bool HeldOut, double Patients);
 
 /// <summary>A published table.</summary>
 /// <param name="Name">Also names its CSV file.</param>
@@ -54,34 +49,12 @@ public sealed record ResultTest(string Name, double Statistic, double Df, double
     public double? ResidualDf { get; init; }
 }
 
-/// <summary>A prediction for each patient. Both texts are expressions for the analysis <c>validate</c>, and for R.
-/// </summary>
-/// <param name="Columns">What the columns of both texts mean.</param>
-public sealed record Score(string Target, string Prediction, ImmutableArray<ColumnMeaning> Columns)
-{
-    /// <summary>The setting of <c>validate</c> that holds the <see cref="Columns"/>, as JSON. <c>model.from</c> fills
-    /// it in.</summary>
-    public const string ColumnsKey = "prediction-columns";
-
-    /// <summary>The score with the meaning that this dictionary gives to its columns.</summary>
-    public static Score Declare(string target, string prediction, IEnumerable<string> columns, JobPlan job)
-    {
-        var dictionary = new DataDictionary(job.Dictionary);
-        var meanings = columns.Distinct().Select(column => ColumnMeaning.Of(dictionary.Find(column)!));
-        return new Score(target, prediction, [.. meanings]);
-    }
-}
-
 /// <summary>All rounds of one step.</summary>
 /// <param name="Hospitals">Those in at least one of its sums, sorted.</param>
 public sealed record StepHospitals(string Name, int Rounds, ImmutableArray<string> Hospitals);
 
-/// <param name="Rounds">The rounds that improved the model.</param>
-/// <param name="L2">The weight of the penalty.</param>
-public sealed record TrainingSummary(string Algorithm, int Rounds, double L2, long Seed);
-
-/// <param name="Threshold">The least number of hospitals in a sum that can be opened; 0 if secure aggregation is
-/// off.</param>
+/// <param name="Enabled">False only in a simulation that has left out the masks.</param>
+/// <param name="Threshold">The least number of hospitals in a sum that can be opened.</param>
 /// <param name="ToleratedDropouts">A round still succeeds if this many hospitals drop out.</param>
 /// <param name="ToleratedColluders">This many hospitals can collude with the coordinator without learning the update of
 /// another hospital.</param>

@@ -1,3 +1,9 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Core.Settings;
 
 /// <summary>What every analysis knows of its job. Its own settings come in a record of its own.</summary>

@@ -1,3 +1,9 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Core.Settings;
 
 /// <summary>The settings that every job has, and those of its analysis. The hub only relays them.</summary>

@@ -1,3 +1,8 @@
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Settings;
+
 namespace FedActors.Core.Settings;
 
 /// <summary>Where noise is added, and who is therefore kept from learning about patients. Never change the names or

@@ -2,6 +2,8 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Core.Settings;
 

@@ -1,3 +1,7 @@
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+
 namespace FedActors.Core.Steps;
 
 /// <summary>An analysis that jobs can name with <c>analysis = NAME</c>.</summary>

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 

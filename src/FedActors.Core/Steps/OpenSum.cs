@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Steps;
 

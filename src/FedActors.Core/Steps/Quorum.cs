@@ -1,3 +1,9 @@
+using System.Collections.Immutable;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Core.Steps;
 
 /// <summary>How many hospitals the sum of a round needs. The job's cohort and its shared noise both have a say.

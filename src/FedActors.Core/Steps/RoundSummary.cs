@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Steps;
 

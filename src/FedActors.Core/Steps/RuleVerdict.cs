@@ -1,3 +1,7 @@
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+
 namespace FedActors.Core.Steps;
 
 /// <summary>The result of one rule of a hospital's policy for a job.</summary>

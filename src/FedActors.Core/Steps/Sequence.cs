@@ -1,4 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 

@@ -1,5 +1,7 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
+using System.Collections.Immutable;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 

@@ -1,6 +1,11 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Steps;
 

@@ -1,3 +1,10 @@
+using System.Collections.Immutable;
+using FedActors.Core.Noise;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
 namespace FedActors.Core.Steps;
 
 //  One hospital's answer to a question

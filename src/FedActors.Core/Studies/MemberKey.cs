@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 

@@ -1,8 +1,6 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 

@@ -15,6 +15,7 @@
 //            total weight.
 
 using System.Runtime.InteropServices;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.VectorCodes;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.VectorCodes;
 

@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
-using System.Runtime.InteropServices;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.VectorCodes;
 

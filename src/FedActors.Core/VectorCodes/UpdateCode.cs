@@ -83,6 +83,6 @@ public sealed record UpdateDetails(long Weight)
     /// none has changed.</summary>
     public ImmutableArray<double> Statistics { get; init; } = [];
 
-    /// <summary>The tensors that exceeded their range, as indexes in <see cref="UpdateLayout.Shared"/>.</summary>
+    /// <summary>The tensors that exceeded their range, as indexes in the update.</summary>
     public ImmutableArray<int> TensorsBeyond { get; init; } = [];
 }

@@ -5,7 +5,7 @@
 //  Error:    none from 2^-68 on. A smaller number is rounded to a multiple of 2^-120. Read rounds to a double.
 
 using System.Numerics;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 
 namespace FedActors.Core.VectorCodes;
 

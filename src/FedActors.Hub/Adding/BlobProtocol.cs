@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Adding;
 

@@ -1,5 +1,4 @@
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 
 namespace FedActors.Hub.Adding;
 

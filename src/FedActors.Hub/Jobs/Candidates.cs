@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Jobs;
 

@@ -1,6 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Jobs;
 

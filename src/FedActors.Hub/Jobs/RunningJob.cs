@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Jobs;
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Jobs;
 

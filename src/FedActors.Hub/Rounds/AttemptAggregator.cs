@@ -1,7 +1,7 @@
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Rounds;
 

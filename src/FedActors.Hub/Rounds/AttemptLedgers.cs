@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Rounds;
 

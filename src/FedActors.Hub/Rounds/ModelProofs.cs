@@ -1,8 +1,7 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Rounds;
 

@@ -1,5 +1,6 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 
 namespace FedActors.Hub.Rounds;
 

@@ -1,5 +1,5 @@
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Rounds;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Scheduling;
 

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using FedActors.Core.Approvals;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
 

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
 

@@ -17,7 +17,7 @@ namespace FedActors.Protocol.Identity;
 //  Secrets:  AES instructions take constant time. The caller wipes the schedule and the stream.
 
 /// <summary>The key stream of AES-256 in counter mode with a zero IV.</summary>
-internal static class AesCounterMode
+public static class AesCounterMode
 {
     /// <summary>Bytes in a key.</summary>
     public const int KeySize = 32;

@@ -67,7 +67,7 @@ public enum AggregationPhase
 }
 
 /// <summary>A hospital that left a session, with the phase and the reason.</summary>
-public sealed record Dropout(HospitalId Hospital, AggregationPhase Phase, AbortCode Reason)
+public sealed record SessionDropout(HospitalId Hospital, AggregationPhase Phase, AbortCode Reason)
 {
     /// <summary>Why its message was refused; null if the hospital left by itself or was
     /// silent.</summary>

@@ -31,10 +31,10 @@ public sealed class AggregationSession
     private readonly Dictionary<HospitalId, Digest> _masked = [];
     private readonly Dictionary<HospitalId, Signature> _signatures = [];
     private readonly Dictionary<HospitalId, UnmaskResponse> _responses = [];
-    private readonly Dictionary<HospitalId, Dropout> _left = [];
+    private readonly Dictionary<HospitalId, SessionDropout> _left = [];
     // hospitals with refused messages that they did not sign
-    private readonly Dictionary<HospitalId, Dropout> _forged = [];
-    private readonly List<Dropout> _dropouts = [];
+    private readonly Dictionary<HospitalId, SessionDropout> _forged = [];
+    private readonly List<SessionDropout> _dropouts = [];
     private ImmutableArray<Advertise> _u1Adverts = [];
     private ImmutableArray<HospitalId> _u1 = [], _u2 = [], _u3 = [];
     // for each hospital that shared: the statement that it signed
@@ -116,7 +116,7 @@ public sealed class AggregationSession
     /// Hospitals that are not in the sum, and why. After U3 is fixed, this includes excluded hospitals. If the sum
     /// stays closed, it includes all hospitals that did not help to open it.
     /// </summary>
-    public ImmutableArray<Dropout> Dropouts => [.. _dropouts];
+    public ImmutableArray<SessionDropout> Dropouts => [.. _dropouts];
 
     /// <summary>Hospitals that released wrong shares. The sum is still correct.</summary>
     public ImmutableArray<HospitalId> Suspects { get; private set; } = [];
@@ -269,7 +269,7 @@ public sealed class AggregationSession
     {
         if (!Awaits(hospital))
             return;
-        _left[hospital] = new Dropout(hospital, Phase, why.Code) { Refused = why };
+        _left[hospital] = new SessionDropout(hospital, Phase, why.Code) { Refused = why };
         _dropouts.Add(_left[hospital]);
     }
 
@@ -465,7 +465,7 @@ public sealed class AggregationSession
         // If the survivor set differs from the last one, the named hospital is not to blame.
         var blames = message.Code != AbortCode.LedgerConflict && message.Culprit != hospital
             && HospitalSet.Holds(Spec.Cohort, message.Culprit);
-        _left.TryAdd(hospital, new Dropout(hospital, Phase, message.Code)
+        _left.TryAdd(hospital, new SessionDropout(hospital, Phase, message.Code)
         {
             Blamed = blames ? message.Culprit : null,
         });
@@ -539,7 +539,7 @@ public sealed class AggregationSession
             if (!_left.TryGetValue(hospital, out var left))
                 _dropouts.Add(_forged.GetValueOrDefault(hospital) is { } forged && forged.Phase == Phase
                     ? forged
-                    : new Dropout(hospital, Phase, AbortCode.DeadlinePassed));
+                    : new SessionDropout(hospital, Phase, AbortCode.DeadlinePassed));
             else if (left.Refused is null)                                      // else it is already in the list
                 _dropouts.Add(left with { Phase = Phase });
         }
@@ -559,7 +559,7 @@ public sealed class AggregationSession
         if (IsSigned(message))
             PutOut(hospital, why);
         else
-            _forged[hospital] = new Dropout(hospital, Phase, why.Code) { Refused = why };
+            _forged[hospital] = new SessionDropout(hospital, Phase, why.Code) { Refused = why };
         return decision;
     }
 

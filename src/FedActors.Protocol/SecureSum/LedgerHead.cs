@@ -31,7 +31,7 @@ public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerH
         Scope.Length <= LongestScope && key.Verifies(Statement(Hospital, Scope, Head), Signature);
 
     /// <summary>Writes the hash of this head and its signature into a message that contains the head.</summary>
-    internal void WriteTo(CanonicalWriter writer) =>
+    public void WriteTo(CanonicalWriter writer) =>
         writer.Digest(Statement(Hospital, Scope, Head)).Bytes(Signature.Span);
 
     private static Digest Statement(HospitalId hospital, string scope, LedgerHead head) =>

@@ -12,7 +12,7 @@ using FedActors.Core.Rounds;
 using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
-using Dropout = FedActors.Core.Rounds.Dropout;
+using Dropout = FedActors.Dropout;
 
 namespace FedActors.Actors.Tests.Storage;
 

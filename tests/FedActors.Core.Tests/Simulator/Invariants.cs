@@ -294,7 +294,7 @@ internal sealed class Invariants(FaultSimulator world)
         made.Skip(1).Aggregate(made[0], (sums, next) => [.. from sum in sums from update in next select sum.Add(update)]);
 
     // Nobody lies in a simulation, and no ledger or database is restored from a copy.
-    private static void CheckDropouts(ImmutableArray<Core.Rounds.Dropout> dropped)
+    private static void CheckDropouts(ImmutableArray<Dropout> dropped)
     {
         foreach (var dropout in dropped)
         {

@@ -2,7 +2,7 @@ using System.Numerics.Tensors;
 using System.Collections.Immutable;
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>A model's predictions for some cases, with the true outcomes.</summary>
 public sealed record Predictions

@@ -3,7 +3,7 @@
 //      one bin tie, and such a pair counts half. Rows in one place have a bin for each score, which is exact.
 //  Source:   Hanley, McNeil, Radiology 1982;143:29.
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Ranks a row among all rows, from a histogram of their scores.</summary>
 public sealed class Ranks

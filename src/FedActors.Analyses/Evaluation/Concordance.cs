@@ -6,7 +6,7 @@
 //            Therneau, Watson, "The concordance statistic and the Cox model", Mayo Clinic 2015.
 //  Size:     O(n log n).
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Compares rows that lie in one place.</summary>
 public sealed class Concordance

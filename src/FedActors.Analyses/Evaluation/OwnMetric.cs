@@ -1,6 +1,6 @@
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>The mean of a metric that the hospitals' own program computed.</summary>
 /// <param name="Low">The lower end of the 95 % interval; NaN if a program gave no values of single patients.</param>

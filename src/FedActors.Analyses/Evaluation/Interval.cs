@@ -1,4 +1,4 @@
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>A confidence interval of 95 %. NaN at both ends if there is none.</summary>
 public readonly record struct Interval(double Low, double High)

@@ -9,7 +9,7 @@
 using FedActors.Core.Jobs;
 using MathNet.Numerics.Distributions;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>What one hospital, or all together, measured of a declared metric.</summary>
 /// <param name="Tested">The held-out patients.</param>

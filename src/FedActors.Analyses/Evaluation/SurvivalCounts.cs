@@ -8,7 +8,7 @@
 //  Error:    C-index: none. Partial log loss: at most hospitals/(2N) steps;
 //            a hospital counts at most 35 nats for each patient.
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Evaluates predictions that are the log of a relative hazard.</summary>
 /// <param name="weightCap">The most patients of a hospital that are counted, at least 1.</param>

@@ -7,7 +7,7 @@
 
 using System.Numerics.Tensors;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Evaluates predictions that are the probability of label 1.</summary>
 internal sealed class BinaryCounts : OutcomeCounts

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>The metrics of a model, with intervals of 95 %.</summary>
 public record TestedMetrics : Metrics

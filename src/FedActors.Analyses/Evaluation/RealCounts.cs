@@ -8,7 +8,7 @@
 //            errors/spread with spread = squares - labels²/N, are derived in FederatedEvaluation.md and reported as
 //            RmseError and RSquaredError. If a patient is beyond the range, Rmse is only a lower bound.
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Evaluates predictions that are the expected number.</summary>
 /// <param name="unit">The size of 1 in the original units.</param>

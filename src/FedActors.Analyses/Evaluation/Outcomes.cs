@@ -1,6 +1,6 @@
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>The true outcomes of the patients of a table, one for each row. Immutable.</summary>
 public sealed class Outcomes

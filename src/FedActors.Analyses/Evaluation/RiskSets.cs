@@ -9,7 +9,7 @@
 
 using System.Numerics.Tensors;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Sums over the risk sets of one stratum. Events are numbered from the earliest on.</summary>
 public sealed class RiskSets

@@ -5,7 +5,7 @@
 //  Error:    for the area, half the share of pairs of a positive and a negative in the same bin. The order within a bin
 //            is unknown.
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Counts patients by score, and computes the area under the curve and the calibration error from the
 /// counts.</summary>

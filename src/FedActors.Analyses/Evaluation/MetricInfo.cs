@@ -1,6 +1,6 @@
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>How a person reads a metric.</summary>
 /// <param name="Name">The heading of its column in a table.</param>

@@ -15,7 +15,7 @@ using System.Numerics;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Counts how a model does at each hospital, and computes the metrics from the counts of all
 /// hospitals.</summary>

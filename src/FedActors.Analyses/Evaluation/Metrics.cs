@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Core.Jobs;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>
 /// How a model did on cases whose outcome is known. A value is null if this kind of model does not have it, and NaN if

@@ -10,7 +10,7 @@
 
 using System.Numerics.Tensors;
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Evaluates predictions that are a probability for each class.</summary>
 /// <param name="classes">At least 2.</param>

@@ -1,4 +1,4 @@
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>
 /// Counts how a model does at a hospital, for one kind of outcome, and computes the metrics from the sums. The first

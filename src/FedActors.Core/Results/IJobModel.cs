@@ -1,4 +1,8 @@
-namespace FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Core.Results;
 
 /// <summary>What the federation must know of a job's weights to store them, to hand them to a later job, and to let
 /// hospitals recognise them. Only the analysis knows what they mean.</summary>

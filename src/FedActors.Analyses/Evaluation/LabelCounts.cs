@@ -2,7 +2,7 @@
 //  Layout:   hospitals; then the BinaryCounts of each label.
 //  Error:    the mean of the labels' errors.
 
-namespace FedActors.Core.Evaluation;
+namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Evaluates predictions that are a probability for each label. Each metric is a mean over the labels.
 /// </summary>
