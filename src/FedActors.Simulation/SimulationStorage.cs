@@ -25,9 +25,8 @@ public sealed class SimulationStorage
 
     /// <exception cref="FaultException">The folder's databases cannot be opened.</exception>
     public static SimulationStorage In(string folder) => new(
-        StateDatabase.Open(Path.Combine(folder, "state.db")),
-        // If a power failure undoes the last events, the hospitals trust the hub of their own process.
-        StateDatabase.Open(Path.Combine(folder, "hospitals.db"), isFlushed: false),
+        SqliteDatabase.Open(Path.Combine(folder, "state.db")),
+        SqliteDatabase.Open(Path.Combine(folder, "hospitals.db")),
         Path.Combine(folder, "spool"));
 
     public StateDatabase Hub => _hub;

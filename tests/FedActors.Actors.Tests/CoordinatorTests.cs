@@ -187,7 +187,7 @@ public sealed class CoordinatorTests : ActorTest
     {
         AttachHospitals(site => site);
         var folder = Directory.CreateTempSubdirectory("fedactors-");
-        var database = StateDatabase.Open(Path.Combine(folder.FullName, "state.db"));
+        var database = SqliteDatabase.Open(Path.Combine(folder.FullName, "state.db"));
         var hub = Hub(_hospitals) with { Blobs = Sys.ActorOf(BlobStore.Props(database)) };
 
         var stopping = hub with { Analyses = job => new StoppedAnalysis(TrainingRounds.Alone(job), sums: 4) };

@@ -173,7 +173,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             return;
         _isClaiming = true;
         var (database, storage) = (_settings.Database, StorageTrouble.Of(Context.System));
-        Task.Run(() => database.Claim(database)).PipeTo(
+        Task.Run(database.Claim).PipeTo(
             Self,
             success: own =>
             {

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Configuration;
@@ -21,8 +20,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly JournalSerializer _serializer = new((ExtendedActorSystem)Context.System);
-    private readonly string _connectionString = config.GetString("connection-string");
-    private readonly bool _isFile = config.GetString("provider-name") == StateDatabase.FileProvider;
+    private readonly StateDatabase _database = StateDatabase.Read(config);
 
     /// <summary>The plugin's id; empty if the node's journal is not in a database.</summary>
     public static string FindPlugin(ActorSystem system) => system.Settings.Config.HasPath(PluginId) ? PluginId : "";
@@ -50,7 +48,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
     {
         using var connection = Connect();
         connection.Execute("CREATE TABLE IF NOT EXISTS snapshots (persistence_id TEXT NOT NULL PRIMARY KEY, "
-            + $"sequence_number BIGINT NOT NULL, manifest TEXT NOT NULL, bytes {(_isFile ? "BLOB" : "BYTEA")} NOT NULL)");
+            + $"sequence_number BIGINT NOT NULL, manifest TEXT NOT NULL, bytes {_database.BytesType} NOT NULL)");
         connection.Execute(
             """
             INSERT INTO snapshots VALUES (@id, @number, @manifest, @bytes) ON CONFLICT (persistence_id)
@@ -87,7 +85,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
 
     private DbConnection Connect()
     {
-        var connection = _isFile ? new Microsoft.Data.Sqlite.SqliteConnection(_connectionString) : CreateServer();
+        var connection = _database.CreateConnection();
         try
         {
             connection.Open();
@@ -99,8 +97,4 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
             throw;
         }
     }
-
-    // A method of its own, so that a node with a file never loads the library.
-    [SuppressMessage("Performance", "CA1859", Justification = "The type of the result would load the library.")]
-    private DbConnection CreateServer() => new Npgsql.NpgsqlConnection(_connectionString);
 }

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using FedActors.Actors.Configuration;
@@ -10,11 +11,8 @@ namespace FedActors.Actors.Storage;
 /// A node's database on a PostgreSQL server. The connection is tested before any actor starts. So problems are reported
 /// within seconds and by name, while the journal would only report a timeout.
 /// </summary>
-public static class PostgresDatabase
+public sealed class PostgresDatabase : StateDatabase
 {
-    // The library's name for every server from version 15 on.
-    private const string Provider = "PostgreSQL.15";
-
     // Time to open a connection, in seconds. If a leader stops in the middle of a write, the server also releases its
     // locks after twice this time.
     private const int Seconds = 5;
@@ -23,14 +21,23 @@ public static class PostgresDatabase
 
     private const string ListTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
 
+    internal PostgresDatabase(string connectionString) : base(connectionString)
+    {
+    }
+
+    internal override string BytesType => "BYTEA";
+
+    // The library's name for every server from version 15 on.
+    protected override string Provider => "PostgreSQL.15";
+
     /// <exception cref="FaultException">FA-7130 to FA-7137: the database cannot be reached or used, or is not safe for
     /// a journal. FA-3009: it has another format.</exception>
     public static StateDatabase Open(PostgresPlan plan)
     {
-        var database = Of(StringOf(plan));
+        var database = new PostgresDatabase(StringOf(plan));
         try
         {
-            using (var reader = new NpgsqlConnection(database.ConnectionString))
+            using (var reader = database.CreateConnection())
                 JournalFormat.Check(reader, ListTables, $"{plan.Place}.database");
             using var connection = database.Connect();
             using var command =
@@ -122,12 +129,11 @@ public static class PostgresDatabase
     /// write checks the epoch within its own transaction. So a later write of a former leader is always refused, even
     /// if that leader was only paused.
     /// </summary>
-    /// <param name="database">The database, which must already have its tables. The journal creates its tables at its
-    /// first use.</param>
+    /// <remarks>The database must already have its tables. The journal creates them at its first use.</remarks>
     /// <exception cref="NpgsqlException">The database cannot be reached. Then no node leads.</exception>
-    internal static (StateDatabase Database, long Epoch) Claim(StateDatabase database)
+    internal override (StateDatabase Database, long Epoch) Claim()
     {
-        using var connection = database.Connect();
+        using var connection = Connect();
         using var transaction = connection.BeginTransaction();
         // Each write holds a shared lock on the epoch's row until it commits. A claim waits for this lock. A write that
         // waited for a claim then reads the new epoch.
@@ -158,17 +164,12 @@ public static class PostgresDatabase
             """);
         var epoch = (long)command.ExecuteScalar()!;
         transaction.Commit();
-        var own = new NpgsqlConnectionStringBuilder(database.ConnectionString);
+        var own = new NpgsqlConnectionStringBuilder(ConnectionString);
         own.Options += $" -c {EpochSetting}={epoch}";
-        return (Of(own.ToString()), epoch);
+        return (new PostgresDatabase(own.ToString()), epoch);
     }
 
-    private static StateDatabase Of(string connection) =>
-        new(Provider, connection, () => new NpgsqlConnection(connection),
-            "(sha256 TEXT NOT NULL, part INTEGER NOT NULL, bytes BYTEA NOT NULL, PRIMARY KEY (sha256, part))")
-        {
-            Claim = Claim,
-        };
+    internal override DbConnection CreateConnection() => new NpgsqlConnection(ConnectionString);
 
     private static string StringOf(PostgresPlan plan) => new NpgsqlConnectionStringBuilder
     {

@@ -13,8 +13,6 @@ namespace FedActors.Actors.Tests.Operations;
 /// <summary>Checks how a node becomes leader and resigns. The test controls the claims in the database.</summary>
 public sealed class HubLeaderTests : VirtualTimeTest
 {
-    private const string Memory = "Data Source=:memory:";
-
     private IActorRef _leader = ActorRefs.Nobody;
     private Action _claim = () => { };
     private int _claims;
@@ -23,16 +21,11 @@ public sealed class HubLeaderTests : VirtualTimeTest
     public void Start()
     {
         var identity = ThrowawayConsortium.Of([new("a"), new("b"), new("c")]).Hub;
-        var database = new StateDatabase("SQLite.MS", Memory, () => new SqliteConnection(Memory),
-            "(sha256 TEXT PRIMARY KEY, bytes BLOB NOT NULL)")
+        var database = new WatchedDatabase(() =>
         {
-            Claim = database =>
-            {
-                Interlocked.Increment(ref _claims);
-                _claim();
-                return (database, 0);
-            },
-        };
+            Interlocked.Increment(ref _claims);
+            _claim();
+        });
         _leader = Sys.ActorOf(HubLeader.Props(new HubLeader.Settings(
             database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles())), identity,
             TimeSpan.FromSeconds(30), Clock)));
@@ -137,6 +130,15 @@ public sealed class HubLeaderTests : VirtualTimeTest
             Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.NotReady));
             Assert.That(refused.Message, Does.StartWith("FA-7102: ").And.Contain("The leader is hub2.example.org:7074.")
                 .And.Contain("7072:127.0.0.1:PORT hub2.example.org'"));
+        }
+    }
+
+    private sealed class WatchedDatabase(Action claiming) : MemoryDatabase
+    {
+        internal override (StateDatabase Database, long Epoch) Claim()
+        {
+            claiming();
+            return base.Claim();
         }
     }
 }

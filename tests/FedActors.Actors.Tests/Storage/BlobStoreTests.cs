@@ -21,12 +21,12 @@ public sealed class BlobStoreTests : ActorTest
 
     [Test]
     public void A_model_is_kept_while_its_job_or_another_job_needs_it() =>
-        KeepsWhatIsNeeded(this, StateDatabase.Open(Path.Combine(_folder.FullName, "state.db")));
+        KeepsWhatIsNeeded(this, SqliteDatabase.Open(Path.Combine(_folder.FullName, "state.db")));
 
     [Test]
     public async Task A_sum_that_is_not_needed_any_more_does_not_outlive_the_store()
     {
-        var database = StateDatabase.Open(Path.Combine(_folder.FullName, "state.db"));
+        var database = SqliteDatabase.Open(Path.Combine(_folder.FullName, "state.db"));
         var store = Sys.ActorOf(BlobStore.Props(database));
         store.Tell(new BlobProtocol.Put(NameOf(1), [1]), TestActor);
         await ExpectMsgAsync<BlobProtocol.Stored>();
@@ -42,7 +42,7 @@ public sealed class BlobStoreTests : ActorTest
     public async Task The_file_shrinks_when_large_models_are_no_longer_needed()
     {
         const int Size = 3_000_001;
-        var store = Sys.ActorOf(BlobStore.Props(StateDatabase.Open(Path.Combine(_folder.FullName, "state.db"))));
+        var store = Sys.ActorOf(BlobStore.Props(SqliteDatabase.Open(Path.Combine(_folder.FullName, "state.db"))));
         byte[][] models = [.. Enumerable.Range(0, 3).Select(_ => RandomNumberGenerator.GetBytes(Size))];
         ImmutableArray<Digest> names = [.. models.Select(model => Digest.Of(model))];
         foreach (var (name, model) in names.Zip(models))

@@ -53,6 +53,21 @@ public sealed class ChangedJournalTests
         Assert.That(await ReasonsAsync(database.Value), Is.EqualTo(string.Join(", ", Many[..events])));
     }
 
+    [Test]
+    public void The_library_keeps_the_journal_in_a_file_and_each_commit_waits_for_the_disk()
+    {
+        const long Full = 2;
+        using var temporary = new TemporaryDatabase();
+        var journal = temporary.Value.PersistenceConfig().GetConfig("akka.persistence.journal.sql");
+
+        using var connection = new SqliteConnection(journal.GetString("connection-string"));
+        connection.Open();
+        using var command = connection.Command("PRAGMA synchronous");
+
+        Assert.That(journal.GetString("class"), Does.EndWith(", Akka.Persistence.Sql"));
+        Assert.That(command.ExecuteScalar(), Is.EqualTo(Full));
+    }
+
     private static string[] Many => [.. Enumerable.Range(0, 300).Select(number => $"r{number}")];
 
     private static async Task<TemporaryDatabase> WriteManyEventsAsync()
@@ -97,7 +112,7 @@ public sealed class ChangedJournalTests
     {
         private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
 
-        public StateDatabase Value => field ??= StateDatabase.Open(Path.Combine(_folder, "state.db"), isFlushed: false);
+        public StateDatabase Value => field ??= SqliteDatabase.Open(Path.Combine(_folder, "state.db"));
 
         public void Dispose()
         {

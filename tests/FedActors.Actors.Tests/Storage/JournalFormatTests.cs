@@ -27,7 +27,7 @@ public sealed class JournalFormatTests
         Write(Journal, sql).Dispose();
         var before = File.ReadAllBytes(Journal);
 
-        var fault = Assert.Throws<FaultException>(() => StateDatabase.Open(Journal))!.Faults.Single();
+        var fault = Assert.Throws<FaultException>(() => SqliteDatabase.Open(Journal))!.Faults.Single();
         Assert.Throws<FaultException>(() => SimulationStorage.In(_folder));
 
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.JournalOfAnotherVersion));
@@ -48,7 +48,7 @@ public sealed class JournalFormatTests
         string[] files = [Journal, $"{Journal}-wal"];
         var before = files.Select(File.ReadAllBytes).ToArray();
 
-        var fault = Assert.Throws<FaultException>(() => StateDatabase.Open(Journal))!.Faults.Single();
+        var fault = Assert.Throws<FaultException>(() => SqliteDatabase.Open(Journal))!.Faults.Single();
 
         Assert.That(fault.Number, Is.EqualTo(FaultNumber.JournalOfAnotherVersion));
         Assert.That(files.Select(File.ReadAllBytes), Is.EqualTo(before));

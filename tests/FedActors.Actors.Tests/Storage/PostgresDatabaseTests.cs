@@ -237,10 +237,10 @@ public sealed class PostgresDatabaseTests : ActorTest
     {
         var database = PostgresDatabase.Open(Plan);
         _server.Execute(_database, "CREATE TABLE journal (n int)");
-        var (old, first) = PostgresDatabase.Claim(database);
+        var (old, first) = database.Claim();
         Write(old);
 
-        var (next, second) = PostgresDatabase.Claim(database);
+        var (next, second) = database.Claim();
 
         Assert.That(second, Is.GreaterThan(first));
         Write(next);
@@ -257,10 +257,10 @@ public sealed class PostgresDatabaseTests : ActorTest
     {
         var database = PostgresDatabase.Open(Plan);
         _server.Execute(_database, "CREATE TABLE journal (n int)");
-        var (_, heard) = PostgresDatabase.Claim(database);
+        var (_, heard) = database.Claim();
         _server.Execute(_database, "UPDATE leader SET epoch = 1");
 
-        var (_, next) = PostgresDatabase.Claim(database);
+        var (_, next) = database.Claim();
 
         Assert.That(next, Is.GreaterThanOrEqualTo(heard));
     }
@@ -270,14 +270,14 @@ public sealed class PostgresDatabaseTests : ActorTest
     {
         var database = PostgresDatabase.Open(Plan);
         _server.Execute(_database, "CREATE TABLE journal (n int)");
-        var (old, _) = PostgresDatabase.Claim(database);
+        var (old, _) = database.Claim();
         using var connection = old.Connect();
         using var transaction = connection.BeginTransaction();
         using var insert = connection.CreateCommand();
         (insert.CommandText, insert.Transaction) = ("INSERT INTO journal VALUES (1)", transaction);
         insert.ExecuteNonQuery();
 
-        var claim = Task.Run(() => PostgresDatabase.Claim(database));
+        var claim = Task.Run(database.Claim);
         while (_server.Scalar(_database, "SELECT count(*) FROM pg_locks WHERE NOT granted") is 0L)
             Assert.That(claim.IsCompleted, Is.False, "The claim did not wait for the write.");
         transaction.Commit();

@@ -82,7 +82,7 @@ public sealed class SlowJournalTests() : VirtualTimeTest(StateDatabase.Patient
     public void Journals_in_memory_and_on_disk_have_the_same_long_timeouts()
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
-        StateDatabase[] databases = [StateDatabase.InMemory, StateDatabase.Open(Path.Combine(folder, "state.db"))];
+        StateDatabase[] databases = [StateDatabase.InMemory, SqliteDatabase.Open(Path.Combine(folder, "state.db"))];
         foreach (var database in databases)
         {
             var config = database.PersistenceConfig().WithFallback(Akka.Persistence.Persistence.DefaultConfig());
