@@ -273,15 +273,38 @@ public sealed class DataOfficerTests : IDisposable
     {
         Officer.Approve("trial");
         Officer.Refuse("trial", "The vote has expired.");
-        var withdrawal = Directory.GetFiles(In("state/studies"), "*.json").Order().ElementAt(2);
+        var book = In("state/studies/book.jsonl");
+        var lines = File.ReadAllLines(book);
 
-        if (isMissing)
-            File.Delete(withdrawal);
-        else
-            File.WriteAllText(withdrawal, "{");
+        // The refusal is the last line.
+        File.WriteAllLines(book, isMissing ? lines[..^1] : [.. lines[..^1], "{"]);
 
         Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(FaultNumber.StudyBookUnusable));
         Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.StudyBookUnusable));
+    }
+
+    [Test]
+    public void A_book_that_was_cut_stays_damaged_for_its_reader_until_it_is_restored()
+    {
+        Officer.Approve("trial");
+        var path = In("state/studies/book.jsonl");
+        var lines = File.ReadAllLines(path);
+        var book = new StudyBookFile(Node.Data);
+
+        File.WriteAllLines(path, lines[..^1]);
+        Assert.That(book.Read().Damage, Is.Not.Null);
+        Assert.That(book.Read().Damage, Is.Not.Null);
+
+        File.WriteAllLines(path, lines);
+        Assert.That(book.Read().Damage, Is.Null);
+    }
+
+    [Test]
+    public void A_book_of_an_earlier_version_does_not_pass_as_empty()
+    {
+        File.WriteAllText(In("state/studies/000001.json"), "{}");
+
+        Assert.That(new StudyBookFile(Node.Data).Read().Damage?.What, Does.EndWith("of an earlier version."));
     }
 
     [Test]

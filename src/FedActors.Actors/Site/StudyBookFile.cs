@@ -6,28 +6,43 @@ using FedActors.Core.Faults;
 namespace FedActors.Actors.Site;
 
 //  Book of studies
-//      The folder "studies" holds one JSON file for each event: 000001.json, 000002.json, ... A file never changes.
-//  Writers:  the node, and the officer's commands. Each holds the folder's lock until its file exists.
-//  Readers:  need no lock. They look for the next file, which costs one system call. So the node can look before
-//            every message, and a decision counts at once, without a restart.
+//      The folder "studies" holds the append-only file "book", with one line for each event.
+//  Writers:  the node, and the officer's commands. Each holds the folder's lock from its decision to its line.
+//  Readers:  look whether the file has grown, which costs one system call. So the node can look before every message,
+//            and a decision counts at once, without a restart.
 
 /// <summary>The <see cref="StudyBook"/> in a hospital's data folder.</summary>
-/// <param name="data">The node's data folder.</param>
-public sealed class StudyBookFile(string data) : IStoredBook
+public sealed class StudyBookFile : IStoredBook
 {
-    private readonly string _folder = Path.Combine(data, "studies");
+    private static readonly JsonSerializerOptions Json = new(StudyJson.Options) { WriteIndented = false };
+
+    private readonly string _data;
+    private readonly string _folder;
+    private readonly AppendOnlyFile<StudyEvent> _file;
     private readonly Lock _reading = new();
     private readonly Lock _writing = new();
     private StudyBook _sound = StudyBook.Empty;
     private StudyBook? _damaged;
-    private int _events;
-    private bool _hasNoGap;
+    private FileHead _head;
+    private bool _wasSound;
+
+    /// <param name="data">The node's data folder.</param>
+    public StudyBookFile(string data)
+    {
+        _data = data;
+        _folder = Path.Combine(data, "studies");
+        _file = new AppendOnlyFile<StudyEvent>(_folder, "book", Json);
+    }
 
     public StudyBook Read()
     {
         lock (_reading)
         {
-            if (Follow() is not { } damage)
+            if (_wasSound && _file.CountBytes() == _head.Bytes)
+                return _sound;
+            var damage = Follow();
+            _wasSound = damage is null;
+            if (damage is null)
                 return _sound;
             if (_damaged?.Damage != damage)
                 _damaged = _sound with { Damage = damage };
@@ -54,14 +69,16 @@ public sealed class StudyBookFile(string data) : IStoredBook
                 var book = ReadOrThrow();
                 if (decide(book) is not { } @event)
                     return;
-                var bytes = JsonSerializer.SerializeToUtf8Bytes(@event, StudyJson.Options);
                 // An event that cannot be read back would stop the hospital for good.
-                _ = book.Apply(Parse(bytes));
-                var file = Name(_events + 1);
-                PrivateFile.WriteAllBytes(file, bytes, isFlushed: true);
-                FolderFlush.Of(file);
+                var text = JsonSerializer.Serialize(@event, Json);
+                _ = book.Apply(JsonSerializer.Deserialize<StudyEvent>(text, Json)!);
+                _file.Append(@event.At, @event);
                 FolderFlush.Of(_folder);
             }
+        }
+        catch (InvalidDataException e)
+        {
+            throw new FaultException(ExitCode.Failed, DescribeDamage(e.Message));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
@@ -76,56 +93,61 @@ public sealed class StudyBookFile(string data) : IStoredBook
     /// <exception cref="IOException">The copy cannot be written.</exception>
     internal void CopyTo(StudyBookFile copy)
     {
-        ReadOrThrow();
-        PrivateFile.MakeFolder(copy._folder);
-        foreach (var number in Enumerable.Range(1, _events))
-            File.Copy(Name(number), copy.Name(number));
+        lock (_reading)
+        {
+            ReadOrThrow();
+            PrivateFile.MakeFolder(copy._folder);
+            _file.CopyTo(copy._file, _head);
+        }
     }
 
-    // Returns why the next event cannot be read; null if there is no further one.
+    // Applies the new events. Returns why the next one cannot be read; null if there is no further one.
     private Fault? Follow()
     {
         try
         {
-            // Count first. Files that appear meanwhile are read below, so they cannot look like a gap.
-            var files = _hasNoGap ? 0 : CountFiles();
-            while (File.Exists(Name(_events + 1)))
-            {
-                _sound = _sound.Apply(Parse(File.ReadAllBytes(Name(_events + 1))));
-                _events++;
-            }
-            _hasNoGap = _events >= files;
-            return _hasNoGap ? null : Describe("A file is missing.", "Restore it from a backup.");
+            if (HasEventFiles())
+                return Describe("It is of an earlier version.", "Use the version that wrote it.");
+            _file.Read(_head, Apply);
+            return null;
         }
         catch (UnauthorizedAccessException)
         {
             return Describe(
-                "This user may not read it.", $"Give the node's user all of its data: chown -R USER {data}");
+                "This user may not read it.", $"Give the node's user all of its data: chown -R USER {_data}");
         }
-        catch (Exception e) when (e is IOException or JsonException or InvalidOperationException
-            or NotSupportedException or ArgumentException or FormatException)
+        catch (InvalidDataException e)
         {
-            return Describe("A file is damaged, or of another version.", "Restore it from a backup.");
+            return DescribeDamage(e.Message);
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException or ArgumentException or FormatException)
+        {
+            return DescribeDamage("A file is damaged, or of another version.");
         }
     }
 
-    private static StudyEvent Parse(byte[] bytes) =>
-        JsonSerializer.Deserialize<StudyEvent>(bytes, StudyJson.Options) ?? throw new JsonException();
+    private void Apply(LinkedLine<StudyEvent> line)
+    {
+        _sound = _sound.Apply(line.Entry);
+        _head = line.Head;
+    }
 
-    private int CountFiles()
+    // Earlier versions wrote one file for each event. Such a book must not pass as empty, and neither must a folder
+    // that this user may not list.
+    private bool HasEventFiles()
     {
         try
         {
-            return Directory.GetFiles(_folder, "*.json").Length;
+            return Directory.EnumerateFiles(_folder, "*.json").Any();
         }
         catch (DirectoryNotFoundException)
         {
-            return 0;
+            return false;
         }
     }
 
-    private Fault Describe(string what, string fix) => new(FaultNumber.StudyBookUnusable,
-        $"The book of studies cannot be read, so nothing leaves this hospital. {what}", Name(_events + 1), fix);
+    private Fault DescribeDamage(string what) => Describe(what, "Restore it from a backup.");
 
-    private string Name(int number) => Path.Combine(_folder, $"{number:000000}.json");
+    private Fault Describe(string what, string fix) => new(FaultNumber.StudyBookUnusable,
+        $"The book of studies cannot be read, so nothing leaves this hospital. {what}", _file.LinesPath, fix);
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
@@ -17,11 +18,11 @@ public sealed class ReleaseListing(string? study, string? job)
     private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,sum,noise,"
         + "bytes,partners,epsilon,delta,note,link";
 
-    private readonly List<ReleaseLine> _entries = [];
+    private readonly List<LinkedLine<ReleaseEntry>> _entries = [];
     private readonly OrderedDictionary<string, JobTotal> _jobs = [];
-    private readonly List<ReleaseLine> _deletions = [];
-    private readonly List<ReleaseLine> _gaps = [];
-    private ReleaseHead _head;
+    private readonly List<LinkedLine<ReleaseEntry>> _deletions = [];
+    private readonly List<LinkedLine<ReleaseEntry>> _gaps = [];
+    private FileHead _head;
     private DateTimeOffset? _begun;
     private long? _knownNumber;
 
@@ -40,7 +41,7 @@ public sealed class ReleaseListing(string? study, string? job)
     /// <summary>A warning for each restore from a backup. A gap concerns every study and job.</summary>
     public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {WriteTime(line.Time)}. {line.Entry.Note}");
 
-    public ReleaseHead Head => _head;
+    public FileHead Head => _head;
 
     /// <exception cref="FaultException">FA-8201: the record was changed, or it lacks the known link.</exception>
     public void Read(ReleaseFile file)
@@ -130,7 +131,7 @@ public sealed class ReleaseListing(string? study, string? job)
             + "--link. --csv FILE writes every entry.");
     }
 
-    private void Add(ReleaseLine line)
+    private void Add(LinkedLine<ReleaseEntry> line)
     {
         _begun ??= line.Time;
         if (line.Link == KnownLink)
@@ -170,7 +171,7 @@ public sealed class ReleaseListing(string? study, string? job)
         return CsvTables.Quote(PeerText.Safe(text));
     }
 
-    private static string DescribeDeletion(ReleaseLine line)
+    private static string DescribeDeletion(LinkedLine<ReleaseEntry> line)
     {
         var entry = line.Entry;
         var who = entry.Person.Length == 0 ? "the node" : entry.Person;
@@ -190,7 +191,7 @@ public sealed class ReleaseListing(string? study, string? job)
     }
 
     /// <summary>All entries of one job.</summary>
-    public sealed class JobTotal(ReleaseLine first)
+    public sealed class JobTotal(LinkedLine<ReleaseEntry> first)
     {
         private readonly SortedSet<string> _people = new(StringComparer.Ordinal);
         private readonly SortedSet<string> _snapshots = new(StringComparer.Ordinal);
@@ -208,7 +209,7 @@ public sealed class ReleaseListing(string? study, string? job)
 
         public int Vectors => _steps.Values.Sum();
 
-        internal void Add(ReleaseLine line)
+        internal void Add(LinkedLine<ReleaseEntry> line)
         {
             var entry = line.Entry;
             _last = line.Time;

@@ -1,4 +1,5 @@
 using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Hospital;
 using FedActors.Core.Identity;
@@ -174,9 +175,9 @@ public sealed class ReleaseFileTests : IDisposable
             Record.Append(Vector(round));
     }
 
-    private List<ReleaseLine> ReadAll()
+    private List<LinkedLine<ReleaseEntry>> ReadAll()
     {
-        var lines = new List<ReleaseLine>();
+        var lines = new List<LinkedLine<ReleaseEntry>>();
         Record.Verify(lines.Add);
         return lines;
     }
