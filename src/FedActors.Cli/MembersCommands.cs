@@ -1,4 +1,5 @@
 using System.CommandLine;
+using FedActors.Actors.Api;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
@@ -47,11 +48,11 @@ internal static class MembersCommands
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var answer = await OperatorCommands.AnswerAsync(endpoint, new OperatorRequest.PullRequests(), cancel);
-            var requests = answer["requests"]!.AsArray();
+            var pull = new OperatorRequest.PullRequests();
+            var requests = (await OperatorClient.AskAsync<RequestListing>(endpoint, pull, cancel)).Requests;
             var path = parsed.GetValue(file)!;
             WriteFiles(path, () => File.WriteAllBytes(path, MembershipJson.Write(requests)));
-            var names = requests.Select(request => PeerText.Safe($"{request!["name"]}")).ToList();
+            var names = requests.Select(request => PeerText.Safe(request.Name)).ToList();
             var text = names.Count == 0
                 ? $"No request waits for the office. {path} has an empty list."
                 : $"{path} has the requests of {string.Join(", ", names)}. Carry it to the office.";

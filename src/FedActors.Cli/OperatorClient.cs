@@ -3,10 +3,12 @@ using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
+using FedActors.Core.Studies;
 
 namespace FedActors.Cli;
 
@@ -32,20 +34,53 @@ internal static class OperatorClient
         await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
-            yield return ReplyOf(node, await ReachAsync(node, () => new StreamReader(stream).ReadToEndAsync(cancel)));
+            var body = await ReachAsync(node, () => new StreamReader(stream).ReadToEndAsync(cancel));
+            yield return ReadReply(node, body);
             yield break;
         }
         using var lines = new StreamReader(stream);
-        var isEnd = false;
-        while (!isEnd)
+        var hasFailed = false;
+        while (true)
         {
             var line = await ReachAsync(
                     node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, command.IsChange, cancel))
                 ?? throw Unreachable(node, "the connection was closed too early");
-            isEnd = line == "event: end";
-            if (!isEnd && line.StartsWith("data: ", StringComparison.Ordinal))
-                yield return ReplyOf(node, line["data: ".Length..]);
+            if (line == "event: end")
+                yield break;
+            hasFailed |= line == "event: fault";
+            if (!line.StartsWith("data: ", StringComparison.Ordinal))
+                continue;
+            var data = line["data: ".Length..];
+            if (hasFailed)
+                throw ReadFailure(node, data);
+            yield return ReadReply(node, data);
         }
+    }
+
+    /// <summary>Runs a command that has only one answer.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
+    public static async Task<(TReply Document, string Text)> AnswerAsync<TReply>(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply
+    {
+        await foreach (var reply in RunAsync(request, node, cancel))
+        {
+            if (reply.Document is TReply document)
+                return (document, reply.Text);
+        }
+        throw Unreachable(node, NotAnEndpoint);
+    }
+
+    /// <summary>As <see cref="AnswerAsync"/>, without the text for people.</summary>
+    public static async Task<TReply> AskAsync<TReply>(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
+        (await AnswerAsync<TReply>(node, request, cancel)).Document;
+
+    /// <summary>Fetches a job's result, without its weights.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or the job has no result.</exception>
+    public static async Task<JobResult> FetchResultAsync(HubEndpoint node, string job, CancellationToken cancel)
+    {
+        var exported = await AskAsync<ExportedResult>(node, new OperatorRequest.ExportJob(job), cancel);
+        return JobResult.Parse(exported.Json);
     }
 
     /// <summary>Uploads the weights that a submitted job waits for.</summary>
@@ -111,8 +146,7 @@ internal static class OperatorClient
             throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", node.Address.Authority, "Read the hub's log. Check that --node names the hub."));
-        ReplyOf(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
-        throw Unreachable(node, NotAnEndpoint);
+        throw ReadFailure(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
     }
 
     // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
@@ -150,27 +184,23 @@ internal static class OperatorClient
         return new HttpRequestMessage(HttpMethod.Get, new UriBuilder(address) { Query = string.Join('&', query) }.Uri);
     }
 
-    private static OperatorReply ReplyOf(HubEndpoint node, string text)
+    private static OperatorReply ReadReply(HubEndpoint node, string json) =>
+        Parse(node, json, (OperatorReply reply) => reply);
+
+    private static FaultException ReadFailure(HubEndpoint node, string json) =>
+        Parse(node, json, (FailureReply failure) => failure.ToException());
+
+    private static TResult Parse<T, TResult>(HubEndpoint node, string json, Func<T, TResult> convert)
     {
         try
         {
-            var answer = JsonNode.Parse(text)!.AsObject();
-            if (answer["error"] is JsonObject error)
-                throw new FaultException((ExitCode)error["exitCode"]!.GetValue<int>(),
-                    error["faults"]!.AsArray().Select(fault => new Fault(
-                    (FaultNumber)int.Parse(Text(fault, "code")["FA-".Length..],
-                        System.Globalization.CultureInfo.InvariantCulture),
-                    Text(fault, "what"), Text(fault, "where"), Text(fault, "fix"))));
-            return new OperatorReply(answer["document"]!, answer["text"]!.GetValue<string>());
+            return convert(JsonSerializer.Deserialize<T>(json, ReplyJson.Options) ?? throw new JsonException());
         }
-        catch (Exception e) when (
-            e is JsonException or InvalidOperationException or NullReferenceException or FormatException)
+        catch (Exception e) when (e is JsonException or FormatException or OverflowException)
         {
             throw Unreachable(node, NotAnEndpoint);
         }
     }
-
-    private static string Text(JsonNode? fault, string name) => fault![name]!.GetValue<string>();
 
     private static async Task<T> ReachAsync<T>(HubEndpoint node, Func<Task<T>> work)
     {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Evaluation;
@@ -40,17 +41,16 @@ internal static class OperatorCommands
         OperatorRequest request, HubEndpoint node, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         var command = OperatorPalette.Find(request);
+        var format = command.IsStream ? ResultJson.Compact : ResultJson.Indented;
         var exit = ExitCode.Done;
         try
         {
             await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
             {
-                terminal.OutputText.WriteLine(
-                    isJson ? reply.Document.ToJsonString(command.IsStream ? ResultJson.Compact : ResultJson.Indented)
-                        : reply.Text);
-                exit = command.IsStream && $"{reply.Document["stage"]}" == "failed"
-                    ? JobCommands.ChooseExitCode(reply.Document)
-                    : ExitCode.Done;
+                var line = isJson ? JsonSerializer.Serialize(reply.Document.ToJson(), format) : reply.Text;
+                terminal.OutputText.WriteLine(line);
+                if (command.IsStream && reply.Document is JobStatus { HasFailed: true } job)
+                    exit = job.ChooseExitCode();
             }
         }
         catch (OperationCanceledException) when (command.IsStream)
@@ -58,20 +58,6 @@ internal static class OperatorCommands
             terminal.ProgressText.WriteLine("Stopped watching. The job continues at the hub.");
         }
         return (int)exit;
-    }
-
-    /// <summary>Runs a command at a hub and returns its only answer.</summary>
-    public static async Task<JsonNode> AnswerAsync(
-        HubEndpoint node, OperatorRequest request, CancellationToken cancel) =>
-        (await ReplyAsync(node, request, cancel)).Document;
-
-    /// <summary>As <see cref="AnswerAsync"/>, with the text for people.</summary>
-    public static async Task<OperatorReply> ReplyAsync(
-        HubEndpoint node, OperatorRequest request, CancellationToken cancel)
-    {
-        await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
-            return reply;
-        throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }
 
     /// <summary>The answers of <c>job watch</c>.</summary>
@@ -84,9 +70,9 @@ internal static class OperatorCommands
         HubEndpoint node, string job, string folder, Terminal terminal, CancellationToken cancel)
     {
         // A job with signatures is done, so the later answers belong to them.
-        var signed = SignedResult.Read(await AnswerAsync(node, new OperatorRequest.ExportJob(job, true), cancel));
-        var answer = await AnswerAsync(node, new OperatorRequest.ExportJob(job), cancel);
-        var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
+        var request = new OperatorRequest.ExportJob(job, Signatures: true);
+        var signed = SignedResult.From(await OperatorClient.AskAsync<JobSignatures>(node, request, cancel));
+        var result = await OperatorClient.FetchResultAsync(node, job, cancel);
         ExportedModel? exported = null;
         if (result.WeightsSha256 is not null)
         {

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
@@ -189,7 +189,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         foreach (var job in _study.Jobs)
         {
             var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), text: null, cancel);
-            names.Add($"{reply.Document["job"]}");
+            names.Add(reply.Document.Job);
         }
         return names;
     }
@@ -233,7 +233,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         foreach (var job in _study.Jobs)
             await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancel);
         await File.WriteAllTextAsync(file, _study.Write(_terminal.Clock.GetUtcNow()), cancel);
-        await OperatorCommands.AnswerAsync(hub, researcher.SignStudy(file), cancel);
+        await OperatorClient.AskAsync<StudyDetails>(hub, researcher.SignStudy(file), cancel);
     }
 
     private async Task ApproveAsync(string site, CancellationToken cancel)
@@ -309,10 +309,9 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         try
         {
-            var answer = await OperatorCommands.AnswerAsync(Loopback, new OperatorRequest.ListHospitals(), cancel);
-            return answer["hospitals"]!.AsArray()
-                .Where(hospital => (bool)hospital!["attached"]!)
-                .Select(hospital => $"{hospital!["hospital"]}");
+            var request = new OperatorRequest.ListHospitals();
+            var listing = await OperatorClient.AskAsync<HospitalListing>(Loopback, request, cancel);
+            return listing.Hospitals.Where(hospital => hospital.Attached).Select(hospital => hospital.Name);
         }
         catch (FaultException e) when (IsHubAway(e))
         {
@@ -324,35 +323,37 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         await foreach (var reply in OperatorCommands.WatchAsync(hub, job, cancel))
         {
-            var news = reply.Document;
-            if (news["stage"] is { } stage)
+            switch (reply.Document)
             {
-                if ($"{stage}" != "done")
-                    throw JobFailure(job, news);
-            }
-            else if (news["phase"] is null && news["waiting"] is null && _shownRounds.Add($"{job} {reply.Text}"))
-            {
-                if (!_study.IsFromFile)
-                    Say($"  {reply.Text}");
-                // An exact job repeats the round with the missing hospital.
-                if (!IsExact)
-                    NoteDropouts(job, news);
+                case JobStatus { IsDone: false } end:
+                    throw JobFailure(job, end);
+                case CommittedRound round:
+                    ShowAttempt(job, reply.Text, round.Round, round.Dropped);
+                    break;
+                case FailedAttempt attempt:
+                    ShowAttempt(job, reply.Text, attempt.Round, attempt.Dropped);
+                    break;
             }
         }
     }
 
-    private FaultException JobFailure(string job, JsonNode end) => new(
-        JobCommands.ChooseExitCode(end),
-        new Fault(FaultNumber.JobFailed, $"Job '{job}' has {end["stage"]} at the hub: {end["reason"]}",
+    private FaultException JobFailure(string job, JobStatus end) => new(
+        end.ChooseExitCode(),
+        new Fault(FaultNumber.JobFailed, $"Job '{job}' has {end.Stage} at the hub: {end.Reason}",
             _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
 
-    private void NoteDropouts(string job, JsonNode round)
+    private void ShowAttempt(string job, string text, int round, IEnumerable<DroppedHospital> dropped)
     {
-        foreach (var dropout in round["dropped"]!.AsArray())
+        if (!_shownRounds.Add($"{job} {text}"))
+            return;
+        if (!_study.IsFromFile)
+            Say($"  {text}");
+        // An exact job repeats the round with the missing hospital.
+        if (IsExact)
+            return;
+        foreach (var (hospital, _, reason, detail) in dropped)
         {
-            var hospital = $"{dropout!["hospital"]}";
-            var warning = $"{hospital} dropped out of {job}, first in round {round["round"]} ({dropout["reason"]}). "
-                + $"{dropout["detail"]}";
+            var warning = $"{hospital} dropped out of {job}, first in round {round} ({reason}). {detail}";
             if (_dropouts.TryAdd(hospital, warning.TrimEnd()))
                 Say($"  {warning}");
         }

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Operations.Palette;
@@ -36,7 +36,8 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
     /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
     /// <param name="text">Null for the text of that file.</param>
-    public async Task<OperatorReply> SubmitAsync(string study, string path, string? text, CancellationToken cancel)
+    public async Task<(JobAccepted Document, string Text)> SubmitAsync(
+        string study, string path, string? text, CancellationToken cancel)
     {
         var signedStudy = await FetchStudyAsync(study, cancel);
         text ??= JobSubmission.ReadText(path);
@@ -46,14 +47,13 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         var job = SignedJob.Sign(signedStudy.Hash, submission.Text, _person.Name, _person.SiteKey);
         var request = new OperatorRequest.SubmitJob(
             JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null);
-        var reply = await OperatorCommands.ReplyAsync(hub, request, cancel);
-        if (submission.Start is not { } start || (bool?)reply.Document["awaitsWeights"] != true)
-            return reply;
+        var (accepted, message) = await OperatorClient.AnswerAsync<JobAccepted>(hub, request, cancel);
+        if (submission.Start is not { } start || !accepted.AwaitsWeights)
+            return (accepted, message);
         var progress = new TransferProgress(
             "Uploading the start weights", terminal.ProgressText.WriteLine, terminal.Clock);
-        await OperatorClient.SendWeightsAsync(hub, $"{reply.Document["job"]}", start, progress, cancel);
-        reply.Document.AsObject().Remove("awaitsWeights");
-        return reply;
+        await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, progress, cancel);
+        return (accepted with { AwaitsWeights = false }, message);
     }
 
     /// <summary>Submits a job, and shows its progress until it is done.</summary>
@@ -63,17 +63,17 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
     public async Task<string> RunAsync(string study, string path, string? text, CancellationToken cancel)
     {
         var submitted = (await SubmitAsync(study, path, text, cancel)).Document;
-        var job = $"{submitted["job"]}";
-        terminal.ProgressText.WriteLine((bool?)submitted["new"] == true
+        var job = submitted.Job;
+        terminal.ProgressText.WriteLine(submitted.New
             ? $"Job {job} is submitted."
             : $"Job {job} was submitted earlier. A job runs only once. To ask again, give it another name.");
         try
         {
             var end = await FollowAsync(job, cancel);
-            if ($"{end["stage"]}" == "done")
+            if (end.IsDone)
                 return job;
-            throw new FaultException(JobCommands.ChooseExitCode(end), new Fault(FaultNumber.JobFailed,
-                $"Job '{job}' has {end["stage"]}: {end["reason"]}", "",
+            throw new FaultException(end.ChooseExitCode(), new Fault(FaultNumber.JobFailed,
+                $"Job '{job}' has {end.Stage}: {end.Reason}", "",
                 "Correct the cause, then run the command again. Give the job a new name if you change it, or "
                         + "if the reason asks for one."));
         }
@@ -85,8 +85,8 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         }
     }
 
-    // Returns the job's last document.
-    private async Task<JsonNode> FollowAsync(string job, CancellationToken cancel)
+    // Returns the job's status at its end.
+    private async Task<JobStatus> FollowAsync(string job, CancellationToken cancel)
     {
         var shown = new HashSet<string>();
         long? awaySince = null;
@@ -97,9 +97,9 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
                 await foreach (var reply in OperatorCommands.WatchAsync(hub, job, cancel))
                 {
                     awaySince = null;
-                    if (reply.Document["stage"] is not null)
-                        return reply.Document;
-                    if (reply.Document["phase"] is null && shown.Add(reply.Text))
+                    if (reply.Document is JobStatus end)
+                        return end;
+                    if (reply.Document is not OpenRound && shown.Add(reply.Text))
                         terminal.ProgressText.WriteLine(reply.Text);
                 }
             }
@@ -118,10 +118,9 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
     // The study's hash is computed on this machine. So the hub cannot get a job signed for another study.
     private async Task<SignedStudy> FetchStudyAsync(string name, CancellationToken cancel)
     {
-        var shown = await OperatorCommands.AnswerAsync(hub, new OperatorRequest.ShowStudy(name), cancel);
-        var study = shown["signed"].Deserialize<SignedStudy>(StudyJson.Options);
-        if (study?.Plan.Name == name)
-            return study;
+        var shown = await OperatorClient.AskAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancel);
+        if (shown.Signed.Plan.Name == name)
+            return shown.Signed;
         throw new FaultException(ExitCode.VerificationFailed, new Fault(
             FaultNumber.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
     }

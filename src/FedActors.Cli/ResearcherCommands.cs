@@ -1,4 +1,5 @@
 using System.CommandLine;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Results;
@@ -42,7 +43,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             var reply = await new Researcher(endpoint, terminal)
                 .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
-            terminal.Answer(parsed.GetValue(json), reply.Document, reply.Text);
+            terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
         });
         return command;
     }
@@ -93,11 +94,11 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             if (parsed.GetValue(write) is not { } file)
                 return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
             DataCommands.RequireNew(file);
-            var dataset = await OperatorCommands.AnswerAsync(endpoint, request, cancel);
+            var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancel);
             using (var writer = DataCommands.Create(file))
-                await writer.WriteAsync($"{dataset["dictionary"]}");
-            terminal.Notes(dataset["differences"]!.AsArray().Select(note => PeerText.Safe($"{note}")));
-            terminal.Answer(parsed.GetValue(json), dataset,
+                await writer.WriteAsync(dataset.Dictionary);
+            terminal.Notes(dataset.Differences.Select(PeerText.Safe));
+            terminal.Answer(parsed.GetValue(json), dataset.ToJson(),
                 $"The dictionary is in {file}. To make up patients: fedactors data mock {file} --out made-up.csv");
             return (int)ExitCode.Done;
         });

@@ -1,4 +1,3 @@
-using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;

@@ -1,13 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
 using FedActors.Analyses.Describe;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
-using FedActors.Core.Studies;
 using FedActors.Reports;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
@@ -85,8 +81,7 @@ internal static class StatsCommand
         }
         var researcher = new Researcher(node, terminal);
         var name = await researcher.RunAsync(study, file, text, cancel);
-        var answer = await OperatorCommands.AnswerAsync(node, new OperatorRequest.ExportJob(name), cancel);
-        var result = answer.Deserialize<JobResult>(ResultJson.Indented)!;
+        var result = await OperatorClient.FetchResultAsync(node, name, cancel);
         // A job for a federation may have no data section. Its faults do not matter here.
         return new DescribedPatients(result, read.ReadPatients([]).Story, IsSimulation: false);
     }

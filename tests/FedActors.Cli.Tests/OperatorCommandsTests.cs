@@ -190,7 +190,11 @@ public sealed class OperatorCommandsTests
         Assert.That(watch.ExitCode, Is.Zero);
     }
 
-    private const string Round = "data: {\"document\":{},\"text\":\"a round\"}\n\n";
+    private const string Round = """
+        data: {"kind":"job-waiting","document":{"job":"a","waiting":true,"reason":""},"text":"a round"}
+
+
+        """;
 
     private static string Done(params string[] arguments)
     {

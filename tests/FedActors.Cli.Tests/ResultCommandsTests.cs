@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Operations.Palette;
 using FedActors.CommandLine;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;

@@ -279,7 +279,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     private static async Task<JsonNode> Ask(Node hub, OperatorRequest request)
     {
         await foreach (var reply in OperatorPalette.RunAsync(hub.Operators!, request, CancellationToken.None))
-            return reply.Document;
+            return reply.ReadJson();
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }
 

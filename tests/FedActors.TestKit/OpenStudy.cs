@@ -95,7 +95,7 @@ public sealed class OpenStudy(
     }
 
     /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
-    public Task ProposeAsync() => SendAsync((hub, _) => OperatorCommands.AnswerAsync(hub,
+    public Task ProposeAsync() => SendAsync((hub, _) => OperatorClient.AskAsync<StudyDetails>(hub,
         new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options)), CancellationToken.None));
 
     /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>

@@ -1,17 +1,14 @@
+using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
-using System.Text.Json;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
 using FedActors.Consoles;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Studies;
 using FedActors.Reports.Consoles;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
-using static FedActors.Cli.Consoles.HubAnswers;
 
 namespace FedActors.Cli.Consoles;
 
@@ -29,15 +26,14 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
     {
         routes.MapGet("/", ShowOverviewAsync);
         routes.MapGet("/datasets", async (Visit visit) =>
-            visit.Show<DatasetsPage>("Datasets", await hub.AskAsync<Catalogue>(new ListDatasets(), visit.Cancel)));
+            visit.Show<DatasetsPage>("Datasets", await hub.AskAsync<DatasetListing>(new ListDatasets(), visit.Cancel)));
         routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
         routes.MapGet(
             "/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
         routes.MapGet("/studies/{study}", ShowStudyAsync);
         routes.MapGet("/jobs", async (Visit visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
         routes.MapGet("/jobs/{job}", ShowJobAsync);
-        routes.MapGet("/jobs/{job}/report", async (Visit visit, string job) =>
-            visit.ShowReport(await hub.AskAsync<JobResult>(new ExportJob(job), visit.Cancel, ResultJson.Indented)));
+        routes.MapGet("/jobs/{job}/report", ShowReportAsync);
         routes.MapGet("/jobs/{job}/download", DownloadAsync);
         routes.MapPost("/jobs/{job}/pause", (Visit visit, string job) =>
             ChangeAsync(visit, new PauseJob(job, visit.ReadReason()), $"jobs/{job}"));
@@ -65,20 +61,21 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
             yield return new("Who did what", "audit");
     }
 
-    private Task<Proposal[]> ListStudiesAsync(Visit visit) =>
-        hub.ListAsync<Proposal>(new ListStudies(), "studies", visit.Cancel);
+    private async Task<ImmutableArray<StudyStatus>> ListStudiesAsync(Visit visit) =>
+        (await hub.AskAsync<StudyListing>(new ListStudies(), visit.Cancel)).Studies;
 
-    private Task<Job[]> ListJobsAsync(Visit visit) => hub.ListAsync<Job>(new ListJobs(), "jobs", visit.Cancel);
+    private async Task<ImmutableArray<JobStatus>> ListJobsAsync(Visit visit) =>
+        (await hub.AskAsync<JobListing>(new ListJobs(), visit.Cancel)).Jobs;
 
-    private Task<Hospital[]> ListHospitalsAsync(Visit visit) =>
-        hub.ListAsync<Hospital>(new ListHospitals(), "hospitals", visit.Cancel);
+    private async Task<ImmutableArray<HospitalStatus>> ListHospitalsAsync(Visit visit) =>
+        (await hub.AskAsync<HospitalListing>(new ListHospitals(), visit.Cancel)).Hospitals;
 
     private async Task<IResult> ShowOverviewAsync(Visit visit)
     {
         var studies = ListStudiesAsync(visit);
         var jobs = ListJobsAsync(visit);
         var hospitals = ListHospitalsAsync(visit);
-        var members = hub.AskAsync<Membership>(new ListMembers(), visit.Cancel);
+        var members = hub.AskAsync<MemberListing>(new ListMembers(), visit.Cancel);
         await Task.WhenAll(studies, jobs, hospitals, members);
         return visit.Show<OverviewPage>(
             "Overview", new OverviewPage.Model(await studies, await jobs, await hospitals, await members));
@@ -95,11 +92,8 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
 
     private async Task<IResult> ShowStudyAsync(Visit visit, string study)
     {
-        var shown = await hub.AskAsync<JsonElement>(new ShowStudy(study), visit.Cancel);
-        var model = new StudyPage.Model(shown.Deserialize<Proposal>(JsonSerializerOptions.Web)!,
-            shown.GetProperty("signed").Deserialize<SignedStudy>(StudyJson.Options)!.Plan,
-            shown.GetProperty("jobs").Deserialize<Job[]>(JsonSerializerOptions.Web)!);
-        return visit.Show<StudyPage>($"Study {study}", model);
+        var details = await hub.AskAsync<StudyDetails>(new ShowStudy(study), visit.Cancel);
+        return visit.Show<StudyPage>($"Study {study}", details);
     }
 
     private async Task<IResult> ShowJobAsync(Visit visit, string job, int? until)
@@ -113,6 +107,12 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
             MayAbort = hub.Allows<AbortJob>(),
         };
         return visit.Show<JobPage>($"Job {grid.Job}", model);
+    }
+
+    private async Task<IResult> ShowReportAsync(Visit visit, string job)
+    {
+        var result = await hub.UseAsync(node => OperatorClient.FetchResultAsync(node, job, visit.Cancel), visit.Cancel);
+        return visit.ShowReport(result);
     }
 
     // The archive holds exactly what 'job export --out' writes.
@@ -141,14 +141,14 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
     private async Task<IResult> ShowMembersAsync(Visit visit)
     {
         var model = new MembersPage.Model(
-            await hub.AskAsync<Membership>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
+            await hub.AskAsync<MemberListing>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
         if (hub.Allows<SuspendHospital>())
         {
             model = model with
             {
                 IsOperator = true,
-                Applicants = await hub.ListAsync<Applicant>(new PullRequests(), "requests", visit.Cancel),
-                Nodes = await hub.ListAsync<Node>(new ShowCluster(), "nodes", visit.Cancel),
+                Applicants = (await hub.AskAsync<RequestListing>(new PullRequests(), visit.Cancel)).Requests,
+                Nodes = (await hub.AskAsync<NodeListing>(new ShowCluster(), visit.Cancel)).Nodes,
             };
         }
         return visit.Show<MembersPage>("Members", model);
@@ -157,13 +157,13 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
     private async Task<IResult> ShowTrailAsync(Visit visit, string? since, string? person)
     {
         var request = new ListTrail(since is "" ? null : since, person is "" ? null : person);
-        var entries = await hub.ListAsync<TrailEntry>(request, "entries", visit.Cancel);
-        return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, entries));
+        var trail = await hub.AskAsync<TrailListing>(request, visit.Cancel);
+        return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, trail.Entries));
     }
 
     private async Task<IResult> ChangeAsync(Visit visit, OperatorRequest change, string next)
     {
-        await hub.AskAsync<JsonElement>(change, visit.Cancel);
+        await hub.AskAsync<HubReply>(change, visit.Cancel);
         return visit.GoTo(next);
     }
 }

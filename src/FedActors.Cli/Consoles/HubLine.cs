@@ -1,4 +1,4 @@
-using System.Text.Json;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -32,18 +32,10 @@ internal sealed class HubLine : IDisposable
     public bool Allows<TRequest>() where TRequest : OperatorRequest =>
         OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest)).Roles.Contains(_role);
 
-    /// <summary>Runs a command, and reads its document.</summary>
+    /// <summary>Runs a command, and returns its reply.</summary>
     /// <exception cref="FaultException">The hub cannot be reached, or it has refused.</exception>
-    public async Task<T> AskAsync<T>(
-        OperatorRequest request, CancellationToken cancel, JsonSerializerOptions? json = null)
-    {
-        var document = await UseAsync(hub => OperatorCommands.AnswerAsync(hub, request, cancel), cancel);
-        return document.Deserialize<T>(json ?? JsonSerializerOptions.Web)!;
-    }
-
-    /// <summary>Runs a command, and reads one list of its document.</summary>
-    public async Task<T[]> ListAsync<T>(OperatorRequest request, string key, CancellationToken cancel) =>
-        (await AskAsync<JsonElement>(request, cancel)).GetProperty(key).Deserialize<T[]>(JsonSerializerOptions.Web)!;
+    public Task<TReply> AskAsync<TReply>(OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
+        UseAsync(hub => OperatorClient.AskAsync<TReply>(hub, request, cancel), cancel);
 
     /// <summary>Nothing is repeated, because the hub may have carried it out. The next use goes to the new leader.
     /// </summary>

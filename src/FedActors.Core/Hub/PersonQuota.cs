@@ -22,6 +22,9 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
     /// <summary>The most bytes of uploaded weights in a person's jobs that have not ended.</summary>
     public const long MostWeightBytes = 2L << 30;
 
+    /// <summary>The most entries of a person in the audit trail within one full hour.</summary>
+    public const int MostEntriesInHour = 1000;
+
     // Each request counts as at least this many characters, because it also takes events and a journal.
     private const int LeastCharacters = 16 << 10;
 
@@ -52,6 +55,16 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
         return CheckCharacters(job.Signed.Text.Length);
     }
 
+    /// <summary>FA-8125 if the person has too many entries in the audit trail; else null.</summary>
+    /// <param name="entries">The entries of this hour, with the new one.</param>
+    public static Fault? CheckTrail(string person, int entries)
+    {
+        if (entries <= MostEntriesInHour)
+            return null;
+        return Refuse(person, $"A person can have {MostEntriesInHour:#,0} entries in the audit trail in one hour.",
+            "Wait for the next full hour. If you did not send these requests, ask the office to revoke your key.");
+    }
+
     private Fault? CheckCharacters(int added)
     {
         var studies = RecentStudies.Sum(study => Charge(study.Plan.Length));
@@ -68,6 +81,8 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
 
     private static long Charge(int characters) => Math.Max(characters, LeastCharacters);
 
-    private Fault Refuse(string limit, string fix) =>
+    private Fault Refuse(string limit, string fix) => Refuse(person, limit, fix);
+
+    private static Fault Refuse(string person, string limit, string fix) =>
         new(FaultNumber.QuotaReached, $"The quota of {person} at the hub is used up. {limit}", "", fix);
 }

@@ -1,6 +1,7 @@
 using System.Net.ServerSentEvents;
 using System.Text.Encodings.Web;
 using System.Text.Json.Serialization;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -90,7 +91,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
             }
             catch (FaultException refused)
             {
-                last = new SseItem<object>(RequestGuard.Describe(refused), "fault");
+                last = new SseItem<object>(FailureReply.From(refused), "fault");
             }
         }
         yield return last.Value;

@@ -1,4 +1,5 @@
 using System.Net;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
@@ -37,13 +38,6 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
             var failure = new FaultException(ExitCode.Failed, fault);
             await RefuseAsync(context, failure, StatusCodes.Status500InternalServerError);
         }
-    }
-
-    /// <summary>The JSON document of a refusal.</summary>
-    public static object Describe(FaultException refused)
-    {
-        var faults = refused.Faults.Select(fault => new { fault.Code, fault.What, fault.Where, fault.Fix });
-        return new { Error = new { faults, refused.ExitCode } };
     }
 
     public static FaultException NotUnderstood(string what, string fix) =>
@@ -124,6 +118,6 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
         if (context.Response.HasStarted)
             context.Abort();
         else
-            await TypedResults.Json(Describe(refused), statusCode: status).ExecuteAsync(context);
+            await TypedResults.Json(FailureReply.From(refused), statusCode: status).ExecuteAsync(context);
     }
 }

@@ -32,7 +32,7 @@ public sealed class FolderTests
         "Numerics Tables Formulas Models Groups Checks Describe Training Regression Survival Validation Export .")]
     [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]
     [TestCase("FedActors.Actors", "FedActors.Actors",
-        "Configuration Logs Storage Site . Membership Transport Operations Backups")]
+        "Configuration Logs Storage Site . Membership Transport Api Operations Backups")]
     [TestCase("FedActors.Node", "fedactors-node", "Officer Roles Monitoring Management Consoles Hosting .")]
     public void Each_folder_uses_only_the_folders_before_it(string project, string assembly, string order)
     {

@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
@@ -30,8 +31,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var (file, hub) = (_federation.WriteJob(), await StartHub());
 
-        Assert.That((await Submit(hub, file)).Document["new"]!.GetValue<bool>(), Is.True);
-        Assert.That((await Submit(hub, file)).Document["new"]!.GetValue<bool>(), Is.False,
+        Assert.That((await Submit(hub, file)).ReadJson()["new"]!.GetValue<bool>(), Is.True);
+        Assert.That((await Submit(hub, file)).ReadJson()["new"]!.GetValue<bool>(), Is.False,
             "The same file again is the same job.");
         Assert.That((await One(hub, "rounds explain")).Text,
             Does.Contain("waits for hospitals: 0 are attached, but it needs 3")
@@ -46,8 +47,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
         // One round counts the groups. Four follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job study.small: done"));
-        Assert.That((await One(hub, "rounds list")).Document["rounds"]!.AsArray(), Has.Count.EqualTo(8));
-        var shown = (await One(hub, "job show", "small")).Document;
+        Assert.That((await One(hub, "rounds list")).ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(8));
+        var shown = (await One(hub, "job show", "small")).ReadJson();
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["weightsSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
         var explained = await One(hub, "rounds explain", "2");
@@ -56,10 +57,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("attached"));
         Assert.That((await One(hub, "cluster show")).Text, Does.Contain("coordinator, aggregator")
             .And.Contain("leads"));
-        Assert.That((await One(hub, "privacy status")).Document["jobs"]![0]!["mode"]!.GetValue<string>(),
+        Assert.That((await One(hub, "privacy status")).ReadJson()["jobs"]![0]!["mode"]!.GetValue<string>(),
             Is.EqualTo("off"));
 
-        var audit = (await One(hub, "audit verify")).Document;
+        var audit = (await One(hub, "audit verify")).ReadJson();
         Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 8)));
         var link = audit["link"]!.GetValue<string>();
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 8"));
@@ -135,7 +136,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Assert.That(explained.Text, Does.Contain("FA-4001")
                 .And.Contain("Dropped: paris, while the round was training at the hospitals (Silent).")
                 .And.Contain("Fix: See 'hospitals list'"));
-            Assert.That(explained.Document["failedAttempts"]![0]!["dropped"]![0]!["hospital"]!.GetValue<string>(),
+            Assert.That(explained.ReadJson()["failedAttempts"]![0]!["dropped"]![0]!["hospital"]!.GetValue<string>(),
                 Is.EqualTo("paris"));
         }
     }
@@ -159,7 +160,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(
             (await One(hub, "job show", "first")).Text, Does.StartWith("Job study.first: aborted\nwrong scaling"));
         await foreach (var reply in Run(hub, "job watch", "second"))
-            if (reply.Document["stage"]?.GetValue<string>() is { } stage)
+            if (reply.ReadJson()["stage"]?.GetValue<string>() is { } stage)
                 Assert.That(stage, Is.EqualTo("done"));
         Assert.That(await Refusal(() => One(hub, "job abort", "second")), Is.EqualTo(FaultNumber.JobIsOver));
     }
@@ -181,7 +182,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
                 break;
         }
         Assert.That((await One(hub, "job list")).Text, Does.Contain("paused").And.Contain("maintenance"));
-        Assert.That((await One(hub, "job pause", "small")).Document["new"]!.GetValue<bool>(), Is.False);
+        Assert.That((await One(hub, "job pause", "small")).ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(string.Join(' ', await ExportWarnings(hub)),
             Does.Contain("The job is not done.").And.Contain("of 40"));
 
@@ -189,7 +190,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         hub = await StartHub();
         Assert.That((await One(hub, "job show", "small")).Text,
             Does.StartWith("Job study.small: paused\n").And.Contain("maintenance"));
-        Assert.That((await One(hub, "job resume", "small")).Document["new"]!.GetValue<bool>(), Is.True);
+        Assert.That((await One(hub, "job resume", "small")).ReadJson()["new"]!.GetValue<bool>(), Is.True);
         await foreach (var _ in Run(hub, "job watch", "small"))
         {
         }
@@ -202,7 +203,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "job export", "small")).Text, Does.Contain(model));
         Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(FaultNumber.JobIsOver));
         var shown = await One(hub, "rounds show", $"{SmallFederation.FirstRounds + 40}");
-        Assert.That(shown.Document["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
+        Assert.That(shown.ReadJson()["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
         Assert.That(shown.Text, Does.Contain("In:       berlin, madrid, paris").And.Contain("Out:      none"));
         Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(FaultNumber.RoundUnknown));
     }
@@ -219,7 +220,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, "job watch", "small"))
             if (reply.Text.Contains("2 are attached", StringComparison.Ordinal))
                 break;
-        Assert.That((await One(hub, "hospitals list")).Document["hospitals"]![2]!["suspended"]!.GetValue<string>(),
+        Assert.That((await One(hub, "hospitals list")).ReadJson()["hospitals"]![2]!["suspended"]!.GetValue<string>(),
             Is.EqualTo("new scanner"));
         Assert.That((await One(hub, "hospitals show", "paris")).Text, Does.StartWith("paris: suspended")
             .And.Contain("Suspended: new scanner").And.Contain("in 0 of 0 committed rounds"));
@@ -229,8 +230,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         {
         }
 
-        Assert.That((await One(hub, "hospitals show", "paris")).Document["included"]!.GetValue<int>(), Is.EqualTo(8));
-        Assert.That((await One(hub, "hospitals resume", "paris")).Document["new"]!.GetValue<bool>(), Is.False);
+        Assert.That((await One(hub, "hospitals show", "paris")).ReadJson()["included"]!.GetValue<int>(), Is.EqualTo(8));
+        Assert.That((await One(hub, "hospitals resume", "paris")).ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "hospitals suspend", "rome")),
             Is.EqualTo(FaultNumber.UnknownHospital));
         Assert.That(await Refusal(() => One(hub, "hospitals show", "rome")),
@@ -239,8 +240,16 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
     [TestCase(true, ExitCode.Refused)]
     [TestCase(false, ExitCode.Failed)]
-    public void The_exit_code_tells_whether_a_failed_job_was_refused(bool isRefused, ExitCode expected) =>
-        Assert.That(JobCommands.ChooseExitCode(new JsonObject { ["refused"] = isRefused }), Is.EqualTo(expected));
+    public void The_exit_code_tells_whether_a_failed_job_was_refused(bool isRefused, ExitCode expected)
+    {
+        var job = JsonSerializer.Deserialize<JobStatus>($$"""
+            { "job": "a.b", "submittedBy": "rita", "stage": "failed", "reason": "", "code": null,
+              "refused": {{JsonSerializer.Serialize(isRefused)}}, "submittedAt": "2027-01-31T00:00:00Z", "rounds": null,
+              "committed": null, "since": null, "secondsPerRound": null, "planHash": null }
+            """, ReplyJson.Options)!;
+
+        Assert.That(job.ChooseExitCode(), Is.EqualTo(expected));
+    }
 
     [Test]
     public async Task An_accepted_job_and_an_accepted_abort_survive_the_hub()
@@ -256,7 +265,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         {
         }
 
-        var jobs = (await One(hub, "job list")).Document["jobs"]!.AsArray();
+        var jobs = (await One(hub, "job list")).ReadJson()["jobs"]!.AsArray();
         Assert.That(jobs.Select(job => $"{job!["job"]} {job["stage"]}"),
             Is.EqualTo((string[])["study.ended aborted", "study.kept waiting"]));
     }
@@ -390,6 +399,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, words, word, options))
         {
             Assert.That(only, Is.Null, "One answer.");
+            Assert.That(reply.ReadJson().ToJsonString(), Is.EqualTo(reply.Document.ToJson().GetRawText()));
             only = reply;
         }
         return only!;
@@ -424,5 +434,5 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     private async Task<IEnumerable<string>> ExportWarnings(OperatorHub hub) =>
-        (await One(hub, "job export", "small")).Document["warnings"]!.AsArray().Select(one => $"{one!["text"]}");
+        (await One(hub, "job export", "small")).ReadJson()["warnings"]!.AsArray().Select(one => $"{one!["text"]}");
 }

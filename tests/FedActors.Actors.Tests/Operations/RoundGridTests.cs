@@ -1,3 +1,4 @@
+using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
@@ -42,7 +43,7 @@ public sealed class RoundGridTests
     }
 
     private static RoundGrid Describe(JobProtocol.JobRecords records, int? until = null) =>
-        RoundGrid.Describe("job", [Berlin, Paris, Rome], records, until);
+        GridReport.Describe("job", [Berlin, Paris, Rome], records, until);
 
     private static RoundRecord Commit(int round) => new(
         new RoundId("job", round, 1), [Berlin, Paris, Rome], [], default, 1.0 / round, null, 24, 0, 0,

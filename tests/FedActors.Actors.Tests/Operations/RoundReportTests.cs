@@ -119,7 +119,7 @@ public sealed class RoundReportTests
 
         Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
             .And.Contain("AUROC 0.8125 of the model of training round 1 on 60 records"));
-        Assert.That(((int)line.Document["failed"]!, (double)line.Document["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
+        Assert.That(((int)line.ReadJson()["failed"]!, (double)line.ReadJson()["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
         var plan = Plans.Small() with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 1"] } };
         Assert.That(TrainingCheck.ListWarnings(plan, [record]).First().What,
             Does.Contain("the training program failed"));

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Identity;
@@ -36,15 +36,15 @@ internal static class AuditCommands
         var main = audits.Find(audit => audit.Job == chosen.Job.Name) ?? audits[^1];
         if (request.Link is not null)
             main = audits.Find(audit => audit.Links.Contains(link)) ?? throw DescribeMissingLink(request);
-        var document = main.ToJson();
         var lines = audits.SelectMany(audit => audit.Describe()).ToList();
         int? noted = request.Link is null ? null : main.Links.IndexOf(link);
         if (noted is not null)
             lines.Add($"The given link matches: the journal of job {main.Job} is unchanged up to round {noted}.");
         lines.Add("Save each link where the hub's operators cannot change it. Compare it later with "
             + "'audit verify --link'.");
-        document["noted"] = noted;
-        document["jobs"] = new JsonArray([.. audits.Select(audit => audit.ToJson())]);
+        var (name, verified, rounds, newest) = main.Summarise();
+        var journals = audits.Select(audit => audit.Summarise());
+        var document = new AuditReport(name, verified, rounds, newest, noted, [.. journals]);
         return new OperatorReply(document, string.Join('\n', lines));
     }
 
@@ -78,7 +78,6 @@ internal static class AuditCommands
             return [$"Job {Job}: all {Links.Length - 1} committed rounds{model} are unaltered.", $"Link {Links[^1]}"];
         }
 
-        public JsonObject ToJson() =>
-            new() { ["job"] = Job, ["verified"] = true, ["rounds"] = Links.Length - 1, ["link"] = $"{Links[^1]}" };
+        public AuditReport.Journal Summarise() => new(Job, Verified: true, Links.Length - 1, $"{Links[^1]}");
     }
 }

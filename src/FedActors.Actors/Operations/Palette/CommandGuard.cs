@@ -3,10 +3,11 @@ using System.Data.Common;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Hub;
 using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Operations.Palette;
@@ -25,7 +26,6 @@ public sealed record HubAction(string Command, string Object, ImmutableArray<Rol
 public static class CommandGuard
 {
     private const int LongestValue = 200;
-    private const int MostEntriesInHour = 1000;
 
     /// <summary>Does one action for <see cref="OperatorHub.Caller"/>.</summary>
     /// <param name="describe">Returns what the result adds to the action's object.</param>
@@ -135,15 +135,12 @@ public static class CommandGuard
     private static async Task AddAsync(OperatorHub hub, TrailEntry entry)
     {
         var count = hub.Caller == Caller.Machine ? 0 : hub.CountEntry(entry);
-        if (count <= MostEntriesInHour)
+        if (PersonQuota.CheckTrail(entry.Person, count) is not { } fault)
         {
             await WriteAsync(hub, entry);
             return;
         }
-        var fault = new Fault(FaultNumber.QuotaReached, $"The quota of {entry.Person} at the hub is used up. A person "
-            + $"can have {MostEntriesInHour:#,0} entries in the audit trail in one hour.", entry.Person,
-            "Wait for the next full hour. If you did not send these requests, ask the office to revoke your key.");
-        if (count == MostEntriesInHour + 1)
+        if (count == PersonQuota.MostEntriesInHour + 1)
             await WriteAsync(hub, entry with { Outcome = $"refused {fault.Code}" });
         throw new FaultException(ExitCode.Refused, fault);
     }
@@ -178,9 +175,14 @@ public static class CommandGuard
     // Only the hub's answer names the job or the study in a submitted file.
     private static string NameSubject(OperatorReply reply, HubAction action)
     {
-        if (reply.Document is not JsonObject document || action.Object.StartsWith("name=", StringComparison.Ordinal))
+        if (action.Object.StartsWith("name=", StringComparison.Ordinal))
             return "";
-        var subjects = document.Where(pair => pair is { Key: "study" or "job" or "version", Value: JsonValue });
-        return string.Join(' ', subjects.Select(pair => $"{pair.Key}={pair.Value}"));
+        return reply.Document switch
+        {
+            StudyDetails study => $"study={study.Name}",
+            JobAccepted accepted => $"job={accepted.Job}",
+            MembersPushed pushed => $"version={pushed.Version}",
+            _ => "",
+        };
     }
 }

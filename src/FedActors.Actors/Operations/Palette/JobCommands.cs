@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
@@ -29,26 +29,15 @@ public static class JobCommands
         var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
         if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
-        var document = new JsonObject
+        var document = new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice)
         {
-            ["job"] = accepted.Job,
-            ["accepted"] = true,
-            ["new"] = accepted.WasNew,
-            ["notice"] = accepted.Notice,
+            AwaitsWeights = awaitsWeights,
         };
-        if (awaitsWeights)
-            document["awaitsWeights"] = true;
         if (!accepted.WasNew && !awaitsWeights)
             return new OperatorReply(document, $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
         var notice = accepted.Notice is null ? "" : $" {accepted.Notice}";
         return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
     }
-
-    /// <summary>The exit code for a job that has failed: 2 if a policy or a privacy budget refused the job, else 1.
-    /// </summary>
-    /// <param name="job">The job's document, as 'job list' and 'job watch' print it.</param>
-    public static ExitCode ChooseExitCode(JsonNode job) =>
-        (bool?)job["refused"] == true ? ExitCode.Refused : ExitCode.Failed;
 
     private static void ReadJob(RequestReader reader, Scheduling.View view, Scheduling.Submit submit)
     {
@@ -63,7 +52,7 @@ public static class JobCommands
         {
             var job = await hub.JobAsync(name, cancel);
             if (job.Stage == JobStage.Failed)
-                throw new FaultException(ChooseExitCode(Document(job, "")), new Fault(FaultNumber.JobFailed,
+                throw new FaultException(Describe(job, "").ChooseExitCode(), new Fault(FaultNumber.JobFailed,
                     $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
                     "Correct the cause. Then submit the job again, under another name if the message asks for one."));
             if (job.Stage != JobStage.Waiting)
@@ -75,7 +64,7 @@ public static class JobCommands
     internal static async Task<OperatorReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeAsync(hub, new Scheduling.Abort(job, ReasonOrDefault(request.Reason)), "job",
+        return await ChangeJobAsync(hub, new Scheduling.Abort(job, ReasonOrDefault(request.Reason)),
             changed: $"Job '{job}' will end. If a round is open, the hub closes this round first.",
             unchanged: $"Job '{job}' has already ended or is about to end. Nothing was changed.", cancel);
     }
@@ -83,7 +72,7 @@ public static class JobCommands
     internal static async Task<OperatorReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeAsync(hub, new Scheduling.Pause(job, ReasonOrDefault(request.Reason)), "job",
+        return await ChangeJobAsync(hub, new Scheduling.Pause(job, ReasonOrDefault(request.Reason)),
             changed: $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
             unchanged: $"Job '{job}' is already paused. Nothing was changed.", cancel);
     }
@@ -91,7 +80,7 @@ public static class JobCommands
     internal static async Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeAsync(hub, new Scheduling.Resume(job), "job",
+        return await ChangeJobAsync(hub, new Scheduling.Resume(job),
             changed: $"Job '{job}' is resumed.", unchanged: $"Job '{job}' is not paused. Nothing was changed.", cancel);
     }
 
@@ -111,8 +100,8 @@ public static class JobCommands
             job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), FormatTime(job.Job.SubmittedAt),
             job.Job.Signed.Author, Explain(job),
         ]));
-        return ListOf("jobs", jobs.Select(job => Document(job, Explain(job))),
-            jobs.IsEmpty ? "There is no job." : table);
+        var listing = new JobListing([.. jobs.Select(job => Describe(job, Explain(job)))]);
+        return new OperatorReply(listing, jobs.IsEmpty ? "There is no job." : table);
 
         string Explain(Scheduling.JobView job) => RoundReport.Reason(view, job, storage);
     }
@@ -132,10 +121,6 @@ public static class JobCommands
         var job = await hub.JobAsync(request.Name, cancel);
         var records = await hub.RecordsAsync(job.Job.Name, cancel);
         var reason = RoundReport.Reason(await hub.ViewAsync(cancel), job, hub.Storage());
-        var document = Document(job, reason);
-        document["committedRounds"] = records.Committed.Length;
-        document["failedAttempts"] = records.Failures.Length;
-        document["weightsSha256"] = records.Committed.IsEmpty ? null : records.Committed[^1].Model.ToString();
         var lines = new List<string>
         {
             $"Job {job.Job.Name}: {Word(job.Stage)}",
@@ -158,7 +143,6 @@ public static class JobCommands
         var trained = RoundRecord.ListIterations(records.Committed);
         var result = await JobResults.DescribeAsync(hub, job, records.Committed, cancel);
         var round = result?.KeptRound ?? trained.Length;
-        document["modelRound"] = round;
         if (round != trained.Length)
             lines.Add($"The job keeps the model of round {round}.");
         var evaluation = result is { Metrics: not null }
@@ -167,36 +151,51 @@ public static class JobCommands
         if (evaluation is not null)
             lines.Add($"Tested by the hospitals: {evaluation}");
         var warnings = result?.Warnings ?? [];
-        document["warning"] = warnings.IsEmpty ? null : string.Join('\n', warnings);
         lines.AddRange(warnings.Select(warning => $"{warning}"));
-        return new OperatorReply(document, string.Join('\n', lines));
+        var details = new JobDetails(Describe(job, reason))
+        {
+            CommittedRounds = records.Committed.Length,
+            FailedAttempts = records.Failures.Length,
+            WeightsSha256 = records.Committed.LastOrDefault()?.Model.ToString(),
+            ModelRound = round,
+            Warning = warnings.IsEmpty ? null : string.Join('\n', warnings),
+        };
+        return new OperatorReply(details, string.Join('\n', lines));
     }
 
     internal static async Task<OperatorReply> PrivacyAsync(
         OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
-        var jobs = view.Jobs.Where(job => job.Plan is not null).ToArray();
-        var reply = ListOf("jobs",
-            jobs.Select(job => new JsonObject
-            {
-                ["job"] = job.Job.Name,
-                ["stage"] = Word(job.Stage),
-                ["mode"] = Names.Of(job.Plan!.Privacy.Mode),
-                ["promise"] = Promise(job.Plan),
-                ["secureSums"] = job.Plan.SecureAggregation.Enabled,
-            }),
-            jobs.Length == 0
-                ? "There is no job."
-                : TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], jobs.Select(Row))
-                    + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.");
-        return LedgerHeads.AddTo(reply, view.Ledgers.ListAll());
+        var jobs = view.Jobs.Where(job => job.Plan is not null).Select(DescribeGuarantee);
+        var ledgers = view.Ledgers.ListAll()
+            .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));
+        var listing = new PrivacyListing([.. jobs], [.. ledgers]);
+        return new OperatorReply(listing, $"{WriteGuarantees(listing)}\n{WriteLedgers(listing)}");
+    }
 
-        static string[] Row(Scheduling.JobView job) =>
-        [
-            job.Job.Name, Word(job.Stage), Names.Of(job.Plan!.Privacy.Mode), Promise(job.Plan),
-            job.Plan.SecureAggregation.Enabled ? "on" : "off",
-        ];
+    private static PrivacyListing.Guarantee DescribeGuarantee(Scheduling.JobView job)
+    {
+        var plan = job.Plan!;
+        return new(job.Job.Name, Word(job.Stage), Names.Of(plan.Privacy.Mode), Promise(plan), plan.SecureAggregation.Enabled);
+    }
+
+    private static string WriteGuarantees(PrivacyListing listing)
+    {
+        if (listing.Jobs.IsEmpty)
+            return "There is no job.";
+        var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise, job.SecureSums ? "on" : "off"]);
+        return TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], rows)
+            + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.";
+    }
+
+    // A hospital needs its ledger's head after a restore.
+    private static string WriteLedgers(PrivacyListing listing)
+    {
+        if (listing.Ledgers.IsEmpty)
+            return "The hub knows no head of a hospital's ledger.";
+        var rows = listing.Ledgers.Select(string[] (one) => [one.Hospital, PeerText.Safe(one.Scope), one.Head]);
+        return $"\n{TextTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
     }
 
     // The cost is rounded up, so the shown guarantee is never too strong.
@@ -215,22 +214,25 @@ public static class JobCommands
         return promise;
     }
 
-    internal static JsonObject Document(Scheduling.JobView job, string reason) => new()
+    internal static JobStatus Describe(Scheduling.JobView job, string reason)
     {
-        ["job"] = job.Job.Name,
-        ["submittedBy"] = job.Job.Signed.Author,
-        ["stage"] = Word(job.Stage),
-        ["reason"] = reason,
-        ["code"] = job.Job.Number?.Code(),
-        ["refused"] = job.Job.Number?.IsRefusal() == true,
-        ["submittedAt"] = job.Job.SubmittedAt.ToString("O", CultureInfo.InvariantCulture),
-        ["rounds"] = job.Plan?.LastRound,
-        ["committed"] = job.Progress?.Committed,
-        ["since"] = job.Progress?.Since.ToString("O", CultureInfo.InvariantCulture),
-        ["secondsPerRound"] = job.Progress is { PerRound: var each } && each > TimeSpan.Zero
-            ? Math.Round(each.TotalSeconds, 3) : null,
-        ["planHash"] = job.Plan is { } plan ? PlanHash.Of(plan).ToString() : null,
-    };
+        var perRound = job.Progress?.PerRound ?? TimeSpan.Zero;
+        return new JobStatus
+        {
+            Name = job.Job.Name,
+            SubmittedBy = job.Job.Signed.Author,
+            Stage = Word(job.Stage),
+            Reason = reason,
+            Code = job.Job.Number?.Code(),
+            Refused = job.Job.Number?.IsRefusal() == true,
+            SubmittedAt = job.Job.SubmittedAt,
+            Rounds = job.Plan?.LastRound,
+            Committed = job.Progress?.Committed,
+            Since = job.Progress?.Since,
+            SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
+            PlanHash = job.Plan is { } plan ? PlanHash.Of(plan).ToString() : null,
+        };
+    }
 
     internal static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();
 

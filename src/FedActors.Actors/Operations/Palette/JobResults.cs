@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.Json.Nodes;
+using System.Text;
+using FedActors.Actors.Api;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
@@ -63,13 +64,31 @@ public static class JobResults
     {
         var job = await hub.JobAsync(request.Name, cancel);
         if (request.Signatures)
-            return await SignedResult.AnswerAsync(hub, job, cancel);
+            return await ExportSignaturesAsync(hub, job, cancel);
         var rounds = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
         var result = await DescribeForExportAsync(hub, job, rounds, cancel);
         if (job.Stage != JobStage.Done)
             result = WarnNotDone(result, job, rounds.Last(record => record.Iteration > 0));
-        var document = JsonNode.Parse(result.ToBytes())!;
-        return new OperatorReply(document, document.ToJsonString());
+        var document = new ExportedResult(result.ToBytes());
+        return new OperatorReply(document, document.ToJson().GetRawText());
+    }
+
+    private static async Task<OperatorReply> ExportSignaturesAsync(
+        OperatorHub hub, Scheduling.JobView job, CancellationToken cancel)
+    {
+        var name = job.Job.Name;
+        if (job.Stage != JobStage.Done || (await hub.RecordsAsync(name, cancel)).Evidence is not { } evidence)
+            return new OperatorReply(
+                new JobSignatures(name), $"Job '{name}' has no signatures. Hospitals sign when a job is done.");
+        var stored = await hub.AskAsync<BlobProtocol.Found>(new Scheduling.ResultWanted(name), cancel);
+        var document = new JobSignatures(name)
+        {
+            Result = Encoding.UTF8.GetString(stored.Bytes.AsSpan()),
+            Signatures = new SignatureFile(evidence),
+        };
+        var lines = evidence.Answers.Select(answer =>
+            $"{answer.Hospital} {ResultAnswer.Describe(answer.Verdict)}. {answer.Detail}".TrimEnd());
+        return new OperatorReply(document, string.Join('\n', lines));
     }
 
     private static JobResult WarnNotDone(JobResult result, Scheduling.JobView job, RoundRecord round) =>

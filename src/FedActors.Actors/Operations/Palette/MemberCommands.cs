@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
@@ -17,16 +16,11 @@ internal static class MemberCommands
     {
         var file = Require(hub.Identity).Members;
         var list = file.List;
-        var document = new
-        {
-            list.Federation,
-            Fingerprint = $"{file.Roster.Federation}",
-            list.Version,
-            list.Expires,
-            Hubs = list.Hubs.Select(address => $"{address}"),
-            Members = list.Members.Select(member => new { member.Name, member.Role, member.Until }),
-            Revoked = list.Revoked.Select(revocation => new { revocation.Name, revocation.At }),
-        };
+        var document = new MemberListing(
+            list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
+            [.. list.Hubs.Select(address => $"{address}")],
+            [.. list.Members.Select(one => new MemberListing.Member(one.Name, Names.Of(one.Role), one.Until))],
+            [.. list.Revoked.Select(one => new MemberListing.Revocation(one.Name, one.At))]);
         var rows = list.Members.Select(member =>
             new[] { member.Name, Names.Of(member.Role), Day(member.Until), NameKey(file.Roster, member.Name) });
         List<string> lines =
@@ -36,7 +30,7 @@ internal static class MemberCommands
             TextTable.Of(["MEMBER", "ROLE", "CERTIFICATE UNTIL", "KEY"], rows),
             .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
         ];
-        return Task.FromResult(Reply(document, string.Join('\n', lines)));
+        return Task.FromResult(new OperatorReply(document, string.Join('\n', lines)));
     }
 
     // An officer's page shows the same digits of a new key.
@@ -51,7 +45,7 @@ internal static class MemberCommands
         var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
         var rows = requests.Select(one => new[] { one.Name, one.InvitationSignature is null ? "renew" : "join" });
         var text = requests.IsEmpty ? "No request waits for the office." : TextTable.Of(["NAME", "ASKS TO"], rows);
-        return Reply(new { Requests = requests }, text);
+        return new OperatorReply(new RequestListing(requests), text);
     }
 
     public static Task<OperatorReply> PushAsync(OperatorHub hub, PushMembers request, CancellationToken cancel)
@@ -62,7 +56,7 @@ internal static class MemberCommands
         var text = isNew
             ? $"The hub now uses the members file of version {version}. The members fetch it by themselves."
             : $"The hub already uses the members file of version {version}. Nothing was changed.";
-        return Task.FromResult(Reply(new { Version = version, New = isNew }, text));
+        return Task.FromResult(new OperatorReply(new MembersPushed(version, isNew), text));
     }
 
     public static async Task<OperatorReply> ListTrailAsync(OperatorHub hub, ListTrail request, CancellationToken cancel)
@@ -73,7 +67,7 @@ internal static class MemberCommands
         var rows = entries.Select(entry =>
             new[] { $"{entry.At:u}", entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object });
         var text = TextTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
-        return Reply(new { Entries = entries }, text);
+        return new OperatorReply(new TrailListing(entries), text);
     }
 
     private static DateTimeOffset ParseDay(string? text)
@@ -88,9 +82,6 @@ internal static class MemberCommands
     }
 
     private static string Day(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-
-    private static OperatorReply Reply(object document, string text) =>
-        new(JsonSerializer.SerializeToNode(document, MembershipJson.Options) ?? new JsonObject(), text);
 
     private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(
         ExitCode.NotReady, new Fault(FaultNumber.NodeNotLeading, "This node cannot answer for the hub.", "",

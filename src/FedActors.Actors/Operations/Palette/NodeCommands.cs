@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
@@ -16,7 +15,7 @@ internal static class NodeCommands
     {
         var hospitals = (await hub.CurrentViewAsync(cancel)).Hospitals;
         var now = hub.Clock.GetUtcNow();
-        return ListOf("hospitals", hospitals.Select(Document),
+        return new OperatorReply(new HospitalListing([.. hospitals.Select(Describe)]),
             TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
                 [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version])));
     }
@@ -29,7 +28,7 @@ internal static class NodeCommands
             ?? throw new FaultException(new Fault(FaultNumber.UnknownHospital,
                 $"There is no hospital named '{request.Name}'.",
                 "", $"The hospitals are: {string.Join(", ", view.Hospitals.Select(known => known.Hospital))}."));
-        var document = Document(one);
+        var document = Describe(one);
         var lines = new List<string>
         {
             $"{one.Hospital}: {State(one)}, last heard {RoundReport.Ago(one.LastHeard, hub.Clock.GetUtcNow())}",
@@ -45,10 +44,12 @@ internal static class NodeCommands
                 .Concat(records.Failures.SelectMany(failure => failure.Dropped))
                 .Where(drop => drop.Hospital == one.Hospital)
                 .GroupBy(drop => drop.Reason).OrderBy(reason => reason.Key).ToArray();
-            document["job"] = job.Job.Name;
-            document["included"] = included;
-            document["lost"] = new JsonObject(
-                lost.Select(reason => KeyValuePair.Create($"{reason.Key}", (JsonNode?)reason.Count())));
+            document = document with
+            {
+                Job = job.Job.Name,
+                Included = included,
+                Lost = lost.ToDictionary(reason => $"{reason.Key}", reason => reason.Count()),
+            };
             var choice = await RoundCommands.DescribeChoiceAsync(hub, request.Job, job, cancel);
             lines.Add($"{choice}Job {job.Job.Name}: "
                 + $"included in {included} of {records.Committed.Length} committed rounds");
@@ -60,42 +61,30 @@ internal static class NodeCommands
 
     public static Task<OperatorReply> SuspendAsync(
         OperatorHub hub, SuspendHospital request, CancellationToken cancel) =>
-        ChangeAsync(hub, new Scheduling.Suspend(request.Name, ReasonOrDefault(request.Reason)), "hospital",
+        ChangeHospitalAsync(hub, new Scheduling.Suspend(request.Name, ReasonOrDefault(request.Reason)),
             changed: $"'{request.Name}' is suspended. No round will invite it.",
             unchanged: $"'{request.Name}' is already suspended. Nothing was changed.", cancel);
 
     public static Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeHospital request, CancellationToken cancel) =>
-        ChangeAsync(hub, new Scheduling.Suspend(request.Name, null), "hospital",
+        ChangeHospitalAsync(hub, new Scheduling.Suspend(request.Name, null),
             changed: $"'{request.Name}' is resumed. The next round can invite it.",
             unchanged: $"'{request.Name}' is not suspended. Nothing was changed.", cancel);
 
     public static Task<OperatorReply> ShowClusterAsync(OperatorHub hub, ShowCluster request, CancellationToken cancel)
     {
         var nodes = hub.Nodes();
-        var documents = nodes.Select(node => new JsonObject
-        {
-            ["address"] = node.Address,
-            ["roles"] = new JsonArray([.. node.Roles.Select(role => JsonValue.Create(role))]),
-            ["status"] = node.Status,
-            ["leads"] = node.IsLeader,
-            ["version"] = node.Version,
-        });
+        var documents = nodes.Select(node =>
+            new NodeListing.Node(node.Address, node.Roles, node.Status, node.IsLeader, node.Version));
         var rows = nodes.Select(node => (string[])
             [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.IsLeader ? "leads" : ""]);
         var text = nodes.IsEmpty
             ? "This node has not joined the hub's other nodes yet. Its log shows why."
             : TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
-        return Task.FromResult(ListOf("nodes", documents, text));
+        return Task.FromResult(new OperatorReply(new NodeListing([.. documents]), text));
     }
 
-    private static JsonObject Document(Scheduling.HospitalView one) => new()
-    {
-        ["hospital"] = one.Hospital.ToString(),
-        ["attached"] = one.IsAttached,
-        ["suspended"] = one.Suspended,
-        ["lastHeard"] = one.LastHeard?.ToString("O", CultureInfo.InvariantCulture),
-        ["version"] = one.Version,
-    };
+    private static HospitalStatus Describe(Scheduling.HospitalView one) =>
+        new($"{one.Hospital}", one.IsAttached, one.Suspended, one.LastHeard, one.Version);
 
     private static string State(Scheduling.HospitalView one)
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 
@@ -123,7 +124,3 @@ public enum ArgumentKind
     /// <summary>A whole number without a name.</summary>
     Number = 5,
 }
-
-/// <summary>An answer, as JSON for programs and as text for people.</summary>
-/// <param name="Text">One or more lines, without a final line break.</param>
-public sealed record OperatorReply(JsonNode Document, string Text);

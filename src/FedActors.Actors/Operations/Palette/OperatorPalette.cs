@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Actors.Api;
 using FedActors.Core.Identity;
 using static FedActors.Actors.Operations.Palette.OperatorRequest;
 
@@ -68,7 +69,7 @@ public static class OperatorPalette
             "rounds", "grid", "Shows which hospitals were in each of 40 rounds, and why the others were not.",
             "rounds grid --job breast-tumour",
             [new("round", "N", "The last round to show. Default: the newest.", ArgumentKind.Number), Job],
-            RoundGrid.AnswerAsync).For(Everybody),
+            GridReport.AnswerAsync).For(Everybody),
         Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",
             "rounds watch", Job, request => request.Job).For(JobRoles),
         Query<ShowRound>("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",

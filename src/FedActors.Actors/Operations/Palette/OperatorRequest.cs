@@ -42,7 +42,7 @@ public abstract record OperatorRequest
 
     public sealed record ResumeJob(string Name) : OperatorRequest;
 
-    /// <param name="Signatures">Whether the answer is a <see cref="SignedResult"/> instead of the result.</param>
+    /// <param name="Signatures">Whether the answer is <see cref="Api.JobSignatures"/> instead of the result.</param>
     public sealed record ExportJob(string Name, bool Signatures = false) : OperatorRequest;
 
     public sealed record ListRounds(string? Job = null) : OperatorRequest;

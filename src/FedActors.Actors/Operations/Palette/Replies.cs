@@ -1,24 +1,32 @@
-using System.Text.Json.Nodes;
+using System.Collections.Immutable;
+using FedActors.Actors.Api;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
+using FedActors.Core.Identity;
 
 namespace FedActors.Actors.Operations.Palette;
 
 /// <summary>Replies that several commands build in the same way.</summary>
 internal static class Replies
 {
-    /// <summary>A reply whose document is a single list.</summary>
-    public static OperatorReply ListOf(string key, IEnumerable<JsonObject> items, string text) =>
-        new(new JsonObject { [key] = new JsonArray([.. items]) }, text);
-
-    /// <summary>Sends a change to the scheduler, and says whether it has changed anything.</summary>
-    /// <param name="key">The document's key for the name of the job or the hospital.</param>
-    public static async Task<OperatorReply> ChangeAsync(
-        OperatorHub hub, object change, string key, string changed, string unchanged, CancellationToken cancel)
+    /// <summary>Sends the change of a job to the scheduler, and says whether it has changed anything.</summary>
+    public static async Task<OperatorReply> ChangeJobAsync(
+        OperatorHub hub, object change, string changed, string unchanged, CancellationToken cancel)
     {
-        var (name, wasNew) = await hub.AskAsync<Scheduling.Accepted>(change, cancel);
-        return new OperatorReply(new JsonObject { [key] = name, ["new"] = wasNew }, wasNew ? changed : unchanged);
+        var (job, wasNew) = await hub.AskAsync<Scheduling.Accepted>(change, cancel);
+        return new OperatorReply(new JobChanged(job, wasNew), wasNew ? changed : unchanged);
     }
+
+    /// <summary>As <see cref="ChangeJobAsync"/>, for a hospital.</summary>
+    public static async Task<OperatorReply> ChangeHospitalAsync(
+        OperatorHub hub, Scheduling.Suspend change, string changed, string unchanged, CancellationToken cancel)
+    {
+        var (hospital, wasNew) = await hub.AskAsync<Scheduling.Accepted>(change, cancel);
+        return new OperatorReply(new HospitalChanged(hospital, wasNew), wasNew ? changed : unchanged);
+    }
+
+    public static ImmutableArray<string> ListNames(IEnumerable<HospitalId> hospitals) =>
+        [.. hospitals.Select(hospital => $"{hospital}")];
 
     public static string ReasonOrDefault(string? reason) =>
         string.IsNullOrEmpty(reason) ? "No reason given." : PeerText.Safe(reason);

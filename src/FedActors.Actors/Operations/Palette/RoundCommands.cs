@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
 using FedActors.Core.Rounds;
@@ -17,15 +17,10 @@ internal static class RoundCommands
         var rows = records.Committed.Select(record => (record.Id, Row: RoundReport.Row(record)))
             .Concat(records.Failures.Select(failure => (failure.Id, Row: RoundReport.Row(failure))))
             .OrderBy(row => row.Id.Round).ThenBy(row => row.Id.Attempt);
-        return new OperatorReply(
-            new JsonObject
-            {
-                ["job"] = job.Job.Name,
-                ["rounds"] = new JsonArray([.. records.Committed.Select(RoundReport.Document)]),
-                ["failedAttempts"] = new JsonArray([.. records.Failures.Select(RoundReport.Document)]),
-            },
-            await DescribeChoiceAsync(hub, request.Job, job, cancel)
-                + TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row)));
+        var listing = new RoundListing(job.Job.Name,
+            [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
+        var table = TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row));
+        return new OperatorReply(listing, await DescribeChoiceAsync(hub, request.Job, job, cancel) + table);
     }
 
     // The first line of an answer, if the hub has chosen one of several jobs. Else empty.
@@ -107,7 +102,7 @@ internal static class RoundCommands
                 var text = $"Job {job.Job.Name}: {JobCommands.Word(job.Stage)}, {job.Job.Reason}";
                 if (await JobResults.FindWarningAsync(hub, job, records, cancel) is { } warning)
                     text += $"\n{warning}";
-                yield return new OperatorReply(JobCommands.Document(job, job.Job.Reason), text);
+                yield return new OperatorReply(JobCommands.Describe(job, job.Job.Reason), text);
                 yield break;
             }
             var now = RoundReport.Now(await hub.ViewAsync(cancel), job, await hub.RoundAsync(job, cancel),

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Hub;
@@ -12,7 +12,7 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Actors.Operations.Palette;
 
-/// <summary>Describes rounds as text and as JSON.</summary>
+/// <summary>Describes rounds as text and as replies.</summary>
 public static class RoundReport
 {
     public static string[] Row(RoundRecord record) =>
@@ -53,7 +53,7 @@ public static class RoundReport
     public static OperatorReply Blocked(Scheduling.View view, Scheduling.JobView job, Fault? storage)
     {
         var reason = Waiting(view, job, storage);
-        return new(new JsonObject { ["job"] = job.Job.Name, ["waiting"] = true, ["reason"] = reason }, reason);
+        return new(new JobWaiting(job.Job.Name, Waiting: true, reason), reason);
     }
 
     /// <param name="isLast">Show only the last failed attempt.</param>
@@ -112,18 +112,12 @@ public static class RoundReport
             lines.Add($"{which} failed, {last.Number.Code()} (docs/errors.md): {last.Reason}");
             lines.AddRange(last.Dropped.SelectMany(drop => Out(drop, view)));
         }
-        return new OperatorReply(
-            new JsonObject
-            {
-                ["job"] = job.Job.Name,
-                ["stage"] = job.Stage.ToString().ToLowerInvariant(),
-                ["round"] = round,
-                ["committed"] = record is null ? null : Document(record),
-                ["open"] = isOpen ? Document(open!) : null,
-                ["failedAttempts"] = new JsonArray([.. failures.Select(Document)]),
-                ["warning"] = warning,
-            },
-            string.Join('\n', lines));
+        var explanation = new RoundExplanation(
+            job.Job.Name, JobCommands.Word(job.Stage), round,
+            Committed: record is null ? null : Document(record),
+            Open: isOpen ? Document(open!) : null,
+            [.. failures.Select(Document)], warning);
+        return new OperatorReply(explanation, string.Join('\n', lines));
     }
 
     /// <summary>The hospitals' evaluation in a round; empty if they did not evaluate. They test the model that the
@@ -176,31 +170,26 @@ public static class RoundReport
         $"Model:    {(record.Model == default ? "none" : record.Model)}",
     ]));
 
-    public static JsonObject Document(RoundRecord record) => new()
+    public static CommittedRound Document(RoundRecord record) => new()
     {
-        ["round"] = record.Id.Round,
-        ["attempt"] = record.Id.Attempt,
-        ["step"] = record.Step,
-        ["included"] = List(record.Included.AsEnumerable()),
-        ["dropped"] = new JsonArray([.. record.Dropped.Select(Document)]),
-        ["loss"] = HasLoss(record) ? record.Loss : null,
-        ["failed"] = record.Failed,
-        ["byHospitals"] = record.ByHospitals is { } metrics ? Document(metrics) : null,
-        ["records"] = record.TotalWeight,
-        ["bytesUp"] = record.BytesUp,
-        ["bytesDown"] = record.BytesDown,
-        ["durationMs"] = record.Duration.TotalMilliseconds,
-        ["weightsSha256"] = record.Model.ToString(),
+        Round = record.Id.Round,
+        Attempt = record.Id.Attempt,
+        Step = record.Step,
+        Included = Replies.ListNames(record.Included),
+        Dropped = [.. record.Dropped.Select(Document)],
+        Loss = HasLoss(record) ? record.Loss : null,
+        Failed = record.Failed,
+        ByHospitals = record.ByHospitals is { } metrics ? Document(metrics) : null,
+        Records = record.TotalWeight,
+        BytesUp = record.BytesUp,
+        BytesDown = record.BytesDown,
+        DurationMs = record.Duration.TotalMilliseconds,
+        WeightsSha256 = record.Model.ToString(),
     };
 
-    public static JsonObject Document(FederationEvent.AttemptFailed failure) => new()
-    {
-        ["round"] = failure.Id.Round,
-        ["attempt"] = failure.Id.Attempt,
-        ["code"] = failure.Number.Code(),
-        ["reason"] = failure.Reason,
-        ["dropped"] = new JsonArray([.. failure.Dropped.Select(Document)]),
-    };
+    public static FailedAttempt Document(FederationEvent.AttemptFailed failure) => new(
+        failure.Id.Round, failure.Id.Attempt, failure.Number.Code(), failure.Reason,
+        [.. failure.Dropped.Select(Document)]);
 
     public static string Ago(DateTimeOffset? at, DateTimeOffset now) => (now - at) switch
     {
@@ -210,39 +199,26 @@ public static class RoundReport
         { } past => $"{(long)past.TotalHours} h ago",
     };
 
-    private static JsonObject Document(JobProtocol.RoundStatus open) => new()
-    {
-        ["round"] = open.Id.Round,
-        ["attempt"] = open.Id.Attempt,
-        ["phase"] = open.Phase.ToString(),
-        ["openedAt"] = open.OpenedAt.ToString("O", CultureInfo.InvariantCulture),
-        ["deadline"] = open.Deadline.ToString("O", CultureInfo.InvariantCulture),
-        ["cohort"] = List(open.Cohort.AsEnumerable()),
-        ["trained"] = List(open.Ready.AsEnumerable()),
-        ["dropped"] = new JsonArray([.. open.Dropped.Select(Document)]),
-    };
+    private static OpenRound Document(JobProtocol.RoundStatus open) => new(
+        open.Id.Round, open.Id.Attempt, open.Phase.ToString(), open.OpenedAt, open.Deadline,
+        Replies.ListNames(open.Cohort), Replies.ListNames(open.Ready), [.. open.Dropped.Select(Document)]);
 
-    private static JsonObject Document(Metrics metrics)
+    private static OrderedDictionary<string, object> Document(Metrics metrics)
     {
-        var document = new JsonObject();
+        var document = new OrderedDictionary<string, object>();
         foreach (var metric in metrics.List().Where(metric => double.IsFinite(metrics.Of(metric))))
         {
             var key = metrics.NameKey(metric);
             document[key] = metrics.Of(metric);
             if (metrics.FindInterval(metric) is var (low, high))
-                document[$"{key}Interval"] = new JsonArray(low, high);
+                document[$"{key}Interval"] = new[] { low, high };
         }
         document["n"] = metrics.N;
         return document;
     }
 
-    private static JsonObject Document(Dropout drop) => new()
-    {
-        ["hospital"] = drop.Hospital.ToString(),
-        ["phase"] = drop.Phase.ToString(),
-        ["reason"] = drop.Reason.ToString(),
-        ["detail"] = drop.Detail,
-    };
+    private static DroppedHospital Document(Dropout drop) =>
+        new(drop.Hospital.ToString(), drop.Phase.ToString(), drop.Reason.ToString(), drop.Detail);
 
     private static string StepName(RoundRecord record) =>
         record.Iteration == 0 ? record.Step : $"{record.Step} {record.Iteration}";
@@ -371,9 +347,6 @@ public static class RoundReport
                         + $"{Seconds(view.Patience)}."
                     : "The other hospitals are too few, so the round waits until its deadline.")
             : "which is no longer a member";
-
-    private static JsonArray List(IEnumerable<HospitalId> hospitals) =>
-        new([.. hospitals.Select(hospital => JsonValue.Create(hospital.ToString()))]);
 
     private static string List(ImmutableArray<HospitalId> hospitals) => hospitals.IsEmpty
         ? "none" : string.Join(", ", hospitals);

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
@@ -24,9 +24,9 @@ internal static class StudyCommands
         await hub.ReadAheadAsync((reader, _) => reader.Check(study), cancel);
         var (name, wasNew) = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Propose(study), cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
-        shown.Document["new"] = wasNew;
+        var details = (StudyDetails)shown.Document with { New = wasNew };
         var news = wasNew ? "is proposed" : "was already proposed. Nothing was changed";
-        return shown with { Text = $"Study '{name}' {news}.\n\n{shown.Text}" };
+        return new OperatorReply(details, $"Study '{name}' {news}.\n\n{shown.Text}");
     }
 
     /// <summary>Reads a study or a job that the caller has signed. The scheduler checks the signature.</summary>
@@ -60,7 +60,7 @@ internal static class StudyCommands
             $"{view.Study.Plan.Ends:yyyy-MM-dd}", Summarise(view),
         ]);
         return new OperatorReply(
-            new JsonObject { ["studies"] = new JsonArray([.. studies.Select(Describe)]) },
+            new StudyListing([.. studies.Select(Describe)]),
             studies.IsEmpty
                 ? "There is no study. A researcher begins with 'study propose'."
                 : TextTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows));
@@ -75,9 +75,8 @@ internal static class StudyCommands
                 "'study list' shows your studies, and 'study propose' adds one."));
         var plan = view.Study.Plan;
         var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Study == view.Study.Hash).ToList();
-        var document = Describe(view);
-        document["jobs"] = new JsonArray([.. jobs.Select(job => JobCommands.Document(job, job.Job.Reason))]);
-        document["signed"] = JsonSerializer.SerializeToNode(view.Study, StudyJson.Options);
+        var document = new StudyDetails(
+            Describe(view), [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))], view.Study);
         var answers = plan.Hospitals.Select(hospital => (string[])
             [$"{hospital}", NameAnswer(view, hospital), ExplainAnswer(view, hospital)]);
         List<string> lines =
@@ -116,15 +115,10 @@ internal static class StudyCommands
             lines.Add("A dataset on several lines has different dictionaries. 'datasets show' names the columns.");
         if (!catalogue.Silent.IsEmpty)
             lines.Add($"Not heard: {string.Join(", ", catalogue.Silent)}.");
-        var datasets = versions.Select(version => new JsonObject
-        {
-            ["name"] = version.Name,
-            ["columns"] = List(version.Columns.Select(column => column.Name)),
-            ["hospitals"] = List(version.Hospitals),
-        });
-        return new OperatorReply(
-            new JsonObject { ["datasets"] = new JsonArray([.. datasets]), ["notHeard"] = List(catalogue.Silent) },
-            string.Join('\n', lines));
+        var datasets = versions.Select(version => new DatasetListing.Dataset(
+            version.Name, [.. version.Columns.Select(column => column.Name)], Replies.ListNames(version.Hospitals)));
+        var listing = new DatasetListing([.. datasets], Replies.ListNames(catalogue.Silent));
+        return new OperatorReply(listing, string.Join('\n', lines));
     }
 
     public static async Task<OperatorReply> ShowDatasetAsync(
@@ -137,14 +131,8 @@ internal static class StudyCommands
         var dictionary = DictionaryFile.Write(usual.Columns);
         var notes = others.Select(other => PeerText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
             + $"missing or declared otherwise: {string.Join(", ", ListDifferences(usual, other))}.")).ToList();
-        var document = new JsonObject
-        {
-            ["name"] = request.Name,
-            ["hospitals"] = List(usual.Hospitals),
-            ["dictionary"] = dictionary,
-            ["columns"] = JsonSerializer.SerializeToNode(usual.Columns, JsonSerializerOptions.Web),
-            ["differences"] = List(notes),
-        };
+        var document = new DatasetDetails(
+            request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, [.. notes]);
         var lines = dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(notes);
         return new OperatorReply(
             document,
@@ -158,26 +146,22 @@ internal static class StudyCommands
         return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
     }
 
-    private static JsonObject Describe(Scheduling.StudyView view)
+    private static StudyStatus Describe(Scheduling.StudyView view)
     {
         var plan = view.Study.Plan;
-        var answers = plan.Hospitals.Select(hospital => new JsonObject
+        var answers = plan.Hospitals.Select(hospital => new StudyStatus.Approval(
+            $"{hospital}", NameAnswer(view, hospital), view.Answers.GetValueOrDefault(hospital)?.Reason,
+            view.Away.Contains(hospital)));
+        return new StudyStatus
         {
-            ["hospital"] = $"{hospital}",
-            ["answer"] = NameAnswer(view, hospital),
-            ["reason"] = view.Answers.GetValueOrDefault(hospital)?.Reason,
-            ["away"] = view.Away.Contains(hospital),
-        });
-        return new JsonObject
-        {
-            ["study"] = plan.Name,
-            ["author"] = view.Study.Author,
-            ["purpose"] = plan.Purpose,
-            ["people"] = List(plan.People),
-            ["dataset"] = plan.Dataset,
-            ["ends"] = $"{plan.Ends:yyyy-MM-dd}",
-            ["proposedAt"] = view.ProposedAt,
-            ["hospitals"] = new JsonArray([.. answers]),
+            Name = plan.Name,
+            Author = view.Study.Author,
+            Purpose = plan.Purpose,
+            People = plan.People,
+            Dataset = plan.Dataset,
+            Ends = $"{plan.Ends:yyyy-MM-dd}",
+            ProposedAt = view.ProposedAt,
+            Hospitals = [.. answers],
         };
     }
 
@@ -218,9 +202,6 @@ internal static class StudyCommands
         var columns = one.Columns.Concat(other.Columns).GroupBy(column => $"{column}");
         return columns.Where(same => same.Count() == 1).Select(single => single.First().Name).Distinct();
     }
-
-    private static JsonArray List<T>(IEnumerable<T> items) =>
-        new([.. items.Select(item => JsonValue.Create($"{item}"))]);
 
     /// <summary>The hospitals that declare a dataset alike.</summary>
     private sealed record DatasetVersion(

@@ -1,31 +1,16 @@
 using System.Collections.Immutable;
-using System.Text.Json;
+using FedActors.Actors.Api;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Rounds;
+using static FedActors.Actors.Api.RoundGrid;
 
 namespace FedActors.Actors.Operations.Palette;
 
-/// <summary>A job at one glance: who was in its last rounds, and its curves. The size does not grow with the job.
-/// </summary>
-/// <param name="Committed">The number of all committed rounds.</param>
-/// <param name="Columns">At most <see cref="Width"/> attempts, oldest first.</param>
-/// <param name="Curves">Empty for a caller who may not read results.</param>
-public sealed record RoundGrid(
-    string Job, ImmutableArray<string> Hospitals, int Committed, ImmutableArray<RoundGrid.Column> Columns,
-    ImmutableArray<RoundGrid.Curve> Curves)
+/// <summary>The hub's side of <c>rounds grid</c>.</summary>
+public static class GridReport
 {
-    public const int Width = 40;
-
     private const int MostPoints = 200;
-
-    /// <summary>One attempt at a round.</summary>
-    /// <param name="Failure">Why the attempt gave no sum; null if it is committed.</param>
-    /// <param name="Missing">Why each of these hospitals is not in the sum.</param>
-    public sealed record Column(int Round, string? Failure, ImmutableDictionary<string, string> Missing);
-
-    /// <param name="Points">The round of training, and the value.</param>
-    public sealed record Curve(string Name, double[][] Points);
 
     /// <param name="hospitals">Those of the job's study.</param>
     /// <param name="last">The last round to show; null for the newest.</param>
@@ -49,7 +34,7 @@ public sealed record RoundGrid(
         var job = (await hub.JobAsync(request.Job, cancel)).Job;
         var study = (await hub.ViewAsync(cancel)).Studies.First(one => one.Hash == job.Signed.Study);
         var grid = Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(job.Name, cancel), request.Round);
-        return new OperatorReply(JsonSerializer.SerializeToNode(grid, JsonSerializerOptions.Web)!, grid.WriteText());
+        return new OperatorReply(grid, WriteText(grid));
     }
 
     private static Column Describe(RoundRecord record, ImmutableArray<HospitalId> hospitals)
@@ -88,19 +73,20 @@ public sealed record RoundGrid(
         return new Curve(name, [.. known.Where((_, place) => place % every == 0 || place == known.Count - 1)]);
     }
 
-    private string WriteText()
+    private static string WriteText(RoundGrid grid)
     {
-        if (Columns.IsEmpty)
-            return $"Job {Job} has no round yet.";
-        var rows = Hospitals.Select(hospital => (string[])
+        var columns = grid.Columns;
+        if (columns.IsEmpty)
+            return $"Job {grid.Job} has no round yet.";
+        var rows = grid.Hospitals.Select(hospital => (string[])
         [
             hospital,
-            string.Concat(Columns.Select(column => Mark(column, hospital))),
-            Columns.Select(column => column.Missing.GetValueOrDefault(hospital)).LastOrDefault(why => why is not null)
+            string.Concat(columns.Select(column => Mark(column, hospital))),
+            columns.Select(column => column.Missing.GetValueOrDefault(hospital)).LastOrDefault(why => why is not null)
                 ?? "",
         ]);
-        return $"Job {Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
-            + TextTable.Of(["HOSPITAL", $"ROUNDS {Columns[0].Round} TO {Columns[^1].Round}", "LAST REASON"], rows);
+        return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
+            + TextTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }
 
     private static char Mark(Column column, string hospital)

@@ -1,0 +1,16 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Actors.Api;
+
+namespace FedActors.TestKit;
+
+/// <summary>Lets a test pin the documented keys of a reply.</summary>
+public static class ReplyKeys
+{
+    /// <summary>The document as <c>--json</c> prints it, after a client has read the reply.</summary>
+    public static JsonNode ReadJson(this OperatorReply reply)
+    {
+        var received = JsonSerializer.Deserialize<OperatorReply>(JsonSerializer.Serialize(reply))!;
+        return JsonNode.Parse(received.Document.ToJson().GetRawText())!;
+    }
+}
