@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using FedActors.Actors.Api;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Actors.Storage;
