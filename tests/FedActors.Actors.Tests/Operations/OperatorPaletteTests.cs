@@ -399,7 +399,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, words, word, options))
         {
             Assert.That(only, Is.Null, "One answer.");
-            Assert.That(reply.ReadJson().ToJsonString(), Is.EqualTo(reply.Document.ToJson().GetRawText()));
+            Assert.That(reply.ReadJson().ToJsonString(),
+                Is.EqualTo(JsonNode.Parse($"{reply.Document.ToJson()}")!.ToJsonString()));
             only = reply;
         }
         return only!;

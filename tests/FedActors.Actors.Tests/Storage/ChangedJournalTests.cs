@@ -97,7 +97,7 @@ public sealed class ChangedJournalTests
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
                 .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);
             failure.Send(scheduler, new Scheduling.ViewWanted());
-            var answer = failure.ReceiveWhere(said => said is Scheduling.View or Error, Patience);
+            var answer = failure.ReceiveWhere(said => said is Scheduling.View || IsFault(said), Patience);
             return answer is Scheduling.View view
                 ? string.Join(", ", view.Hospitals.Select(hospital => hospital.Suspended).OfType<string>())
                 : $"{((Error)answer).Message}";
@@ -107,6 +107,10 @@ public sealed class ChangedJournalTests
             await system.Terminate();
         }
     }
+
+    // The journal's library logs an error of its own first.
+    private static bool IsFault(object said) =>
+        said is Error error && $"{error.Message}".StartsWith("FA-", StringComparison.Ordinal);
 
     private sealed class TemporaryDatabase : IDisposable
     {
