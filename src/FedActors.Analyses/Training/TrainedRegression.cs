@@ -137,7 +137,7 @@ public sealed class TrainedRegression : IAnalysis
 
     // The trainer keeps the prepared table from one round to the next.
     private static TabularTrainer FindTrainer(JobPatients patients) =>
-        (patients.Trainer as ITrainsTables)?.Tables ?? new TabularTrainer(patients.Train, patients.Test);
+        patients.Trainer as TabularTrainer ?? new TabularTrainer(patients.Train, patients.Test);
 
     private FitRemedies ListRemedies(Search search) => new(
         Separation: "Leave the input out, join rare values, or set training.l2 above 0.",

@@ -20,7 +20,6 @@ namespace FedActors.Data.Programs;
 internal sealed record TaskFiles(string Root, string Id)
 {
     private const string Weights = "weights.safetensors";
-    private const string Rows = "rows.json";
     private const string Result = ".safetensors";
     private const string Tested = ".predictions.safetensors";
     private const string Measured = ".metrics.safetensors";
@@ -38,12 +37,9 @@ internal sealed record TaskFiles(string Root, string Id)
     public bool IsDone => File.Exists(ResultOf(Done));
 
     /// <param name="model">All numbers of the layout, in its type.</param>
-    /// <param name="only">Null to train on all patients.</param>
-    public void Write(ModelLayout layout, ReadOnlySpan<byte> model, PatientTask? only = null)
+    public void Write(ModelLayout layout, ReadOnlySpan<byte> model)
     {
         Directory.CreateDirectory(Folder);
-        if (only is not null)
-            File.WriteAllBytes(PathOf(Rows), JsonSerializer.SerializeToUtf8Bytes(only.Rows));
         File.Delete(PathOf(Weights + ".part"));
         using (var file =
             new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
@@ -84,26 +80,16 @@ internal sealed record TaskFiles(string Root, string Id)
         return weights;
     }
 
-    /// <summary>Reads a sum of clipped gradients.</summary>
-    /// <param name="sum">Overwritten.</param>
-    /// <exception cref="FormatException">The sum does not fit the model, or is not finite.</exception>
-    public bool ReadSum(ModelLayout layout, Span<double> sum)
-    {
-        using var file = Open(Result);
-        Safetensors.Read(file, layout with { Element = ElementType.Float64 }, MemoryMarshal.AsBytes(sum));
-        return TensorPrimitives.IsFiniteAll<double>(sum) ? true : throw new FormatException("The sum is not finite.");
-    }
-
     /// <summary>Reads images for people. There are none if the program drew none.</summary>
     /// <exception cref="FormatException">An image is not a PNG file, or the images are too large.</exception>
-    public IReadOnlyList<SeenImage> ReadImages()
+    public IReadOnlyList<ProgramPicture> ReadImages()
     {
         if (!File.Exists(ResultOf(Images)))
             return [];
         using var file = Open(Images);
         if (file.Length > MostImageBytes)
             throw new FormatException($"The pictures take more than {MostImageBytes >> 20} MB.");
-        var images = JsonSerializer.Deserialize<SeenImage?[]>(file, JsonSerializerOptions.Web) ?? [];
+        var images = JsonSerializer.Deserialize<ProgramPicture?[]>(file, JsonSerializerOptions.Web) ?? [];
         if (!Array.TrueForAll(images, image => image is { Image: [] or [0x89, (byte)'P', (byte)'N', (byte)'G', ..] }))
             throw new FormatException("A picture is not a PNG file.");
         return images!;
@@ -111,7 +97,7 @@ internal sealed record TaskFiles(string Root, string Id)
 
     /// <summary>What the program found for the task's model on held-out patients. It may have sent nothing.</summary>
     /// <exception cref="FormatException">The predictions or metrics do not fit the job.</exception>
-    public Predictions ReadPredictions(JobPlan job, PatientFolder patients)
+    public Predictions ReadPredictions(ProgramJob job, PatientFolder patients)
     {
         using var predictions = File.Exists(ResultOf(Tested)) ? Open(Tested) : null;
         using var metrics = File.Exists(ResultOf(Measured)) ? Open(Measured) : null;
@@ -128,6 +114,16 @@ internal sealed record TaskFiles(string Root, string Id)
                 File.Delete(ResultOf(ending));
         }
         await Leftovers.DeleteAsync(Folder);
+    }
+
+    /// <summary>Deletes older tasks. A test keeps the round's training, because the hub may repeat the round.</summary>
+    public async Task DeleteOthersAsync()
+    {
+        var isTest = Id.StartsWith(ProgramTask.TestPrefix, StringComparison.Ordinal);
+        var pattern = isTest ? $"{ProgramTask.TestPrefix}*" : "*";
+        var tasks = Directory.CreateDirectory(Path.Combine(Root, ProgramProcess.Tasks));
+        foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != Id))
+            await new TaskFiles(Root, old.Name).DeleteAsync();
     }
 
     private string PathOf(string name) => Path.Combine(Folder, name);
