@@ -1,8 +1,8 @@
 using FedActors.Analyses.Checks;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Analyses.Validation;
 using FedActors.Core.Aggregation;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
@@ -94,7 +94,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         try
         {
             var model = $"{weights.As(job.Model.Layout).ParametersHash}";
-            snapshots.KeepTest(job.Name, OwnTest.Measure(job, model, rows, isHeldOut));
+            snapshots.KeepTest(job.Name, OwnTest.Measure(model, rows, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
