@@ -122,7 +122,7 @@ public sealed class OperatorCommandsTests
 
         await federation.SubmitAsync("plain");
 
-        var view = await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(30));
+        var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(30));
         Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Signed.Text, job).Model).Inputs.Single().Column,
             Is.EqualTo("größe (m.)"));
     }

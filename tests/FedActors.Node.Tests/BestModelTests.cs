@@ -25,7 +25,7 @@ public sealed class BestModelTests
         hub = await federation.StartHub("");
         await StartHospitalsAsync(federation);
 
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromMinutes(2));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromMinutes(2));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
         Assert.That(result.KeptRound, Is.LessThan(3));

@@ -169,7 +169,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var identity = _federation.Office.Open("berlin");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var training = hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
+        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
         var madrid = new HospitalId("madrid");
         var round = "/user/hub/scheduler/scheduler/coordinator-study.small/round-1-1";
         await using (var attacker = new Attacker(
@@ -270,7 +270,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));

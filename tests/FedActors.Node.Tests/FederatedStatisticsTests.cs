@@ -166,7 +166,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         // The store answers in order, so it has deleted the state by now.
         await hub.Scheduler.Ask<BlobProtocol.Found>(
-            new Scheduling.ResultWanted("study.small"), TimeSpan.FromSeconds(10));
+            new SchedulerProtocol.ResultWanted("study.small"), TimeSpan.FromSeconds(10));
 
         Assert.That(CountRows("SELECT count(*) FROM blobs"), Is.EqualTo(1), "only the result");
         Assert.That(_federation.ReadResult("small"), Is.Not.Null);
@@ -279,10 +279,10 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
     private static SimulationOptions OptionsOf(string job) => new(job, null, null, [], Fresh: false);
 
-    private static Task<Scheduling.Ended> EndOf(Node hub) =>
-        hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+    private static Task<SchedulerProtocol.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private Task<Scheduling.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<Scheduling.Accepted>(
+    private Task<SchedulerProtocol.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
         _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two

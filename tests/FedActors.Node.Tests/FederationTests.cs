@@ -39,7 +39,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         var states = SmallFederation.Hospitals.Append("hub").Select(site => _federation.Office.PathOf(site, "state"));
@@ -78,7 +78,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         await federation.StartHospital("rome", Rule);
 
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(federation.ReadResult("small")!.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4));
     }
@@ -129,10 +129,10 @@ public sealed class FederationTests : IAsyncDisposable
             await federation.StartHospital(hospital);
 
         var submit = federation.Study.SignJob(further);
-        await hub.Scheduler.Ask<Scheduling.Accepted>(submit, TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(submit, TimeSpan.FromSeconds(60));
 
         async Task<string> Jobs() => string.Concat(
-            (await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
+            (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
         Assert.That(Jobs, Does.Contain("job study.small, which has not ended yet").After(60_000, 200));
     }
 
@@ -144,11 +144,11 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var submit = _federation.Study.SignJob(further);
-        await hub.Scheduler.Ask<Scheduling.Accepted>(submit, TimeSpan.FromSeconds(10));
-        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(submit, TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var whole = _federation.WriteJob("whole", "training.rounds = 5");
         Assert.That(_federation.ResultOf("further"), Is.EqualTo(await SmallFederation.Simulated(whole)));
@@ -163,7 +163,7 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
         await _federation.StopAsync("hub");
         SqliteConnection.ClearAllPools();
         var (database, copy) =
@@ -182,9 +182,9 @@ public sealed class FederationTests : IAsyncDisposable
 
         async Task<string> Train(string job, JobStage stage)
         {
-            await hub.Scheduler.Ask<Scheduling.Accepted>(
+            await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
                 _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
-            var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+            var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(stage), ended.Reason);
             return ended.Reason;
         }
@@ -199,7 +199,7 @@ public sealed class FederationTests : IAsyncDisposable
         var further = _federation.WriteJob("further", keys);
         var hub = await _federation.StartHubWith("small");
 
-        var refused = await hub.Scheduler.Ask<Scheduling.Refused>(
+        var refused = await hub.Scheduler.Ask<SchedulerProtocol.Refused>(
             _federation.Study.SignJob(further),
             TimeSpan.FromSeconds(10));
 
@@ -217,10 +217,10 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHoldingOut(hospital, "nr % 2 = 0");
-        await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
-            new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
+            new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
 
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
@@ -319,7 +319,7 @@ public sealed class FederationTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub)
     {
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(Path.GetFileNameWithoutExtension(job)),

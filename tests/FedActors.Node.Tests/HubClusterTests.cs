@@ -56,7 +56,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             await leader.DisposeAsync();
             nodes.Remove(leader);
             var ended = await await Task.WhenAny(
-                nodes.Select(node => node.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience)));
+                nodes.Select(node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
 
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
             Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(job)));
@@ -131,7 +131,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
 
-        var ended = await hub.Nodes[0].Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
+        var ended = await hub.Nodes[0].Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
@@ -193,7 +193,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     private static async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
     {
         var ended = await await Task.WhenAny(
-            hub.Nodes[1..].Select(node => node.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience)));
+            hub.Nodes[1..].Select(node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));

@@ -47,7 +47,7 @@ public sealed class MembersChangeTests
         for (var round = 0; round < 3; round++)
             await LogLine.Of(hub.System, "is committed");
 
-        var question = new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted());
+        var question = new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted());
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Patience);
         await stop.CancelAsync();
         await rome;

@@ -54,7 +54,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
             await _federation.StartHospital(hospital, section);
             hospitals.Add(Locate(port));
         }
-        var ended = await node.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         foreach (var at in hospitals.Append(hub))

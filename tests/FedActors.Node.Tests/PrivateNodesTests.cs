@@ -197,11 +197,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
-    private static Task<Scheduling.Ended> EndOf(Node hub) =>
-        hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Deadline);
+    private static Task<SchedulerProtocol.Ended> EndOf(Node hub) =>
+        hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Deadline);
 
-    private static async Task<Scheduling.JobView> ViewJob(Node hub) =>
-        (await hub.Scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), Deadline)).Jobs.Single();
+    private static async Task<SchedulerProtocol.JobView> ViewJob(Node hub) =>
+        (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), Deadline)).Jobs.Single();
 
     private Task<Node> StartHub(string keys)
     {

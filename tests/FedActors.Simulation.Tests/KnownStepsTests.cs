@@ -94,7 +94,7 @@ public sealed class KnownStepsTests
                 + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
 
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromMinutes(2));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromMinutes(2));
         await RunAsync(stepOfTemperature: "1");
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);

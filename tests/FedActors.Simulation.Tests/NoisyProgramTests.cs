@@ -98,7 +98,7 @@ public sealed class NoisyProgramTests
                 + $"\ntrainers.tiny {{ command = [{Python}, train.py], start = start.safetensors, "
                 + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         foreach (var hospital in SmallFederation.Hospitals)
             Assert.That(federation.LedgerOf(hospital).Grants.Single().Charged, Is.EqualTo(1));

@@ -59,7 +59,7 @@ public sealed class ProgramUpdateTests
         }
     }
 
-    private static async Task<Scheduling.Ended> RunAsync(SmallFederation federation, IActorRef scheduler)
+    private static async Task<SchedulerProtocol.Ended> RunAsync(SmallFederation federation, IActorRef scheduler)
     {
         var job = federation.Office.PathOf("hub", "job.conf");
         File.WriteAllText(job, $$"""
@@ -76,6 +76,6 @@ public sealed class ProgramUpdateTests
             Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
         // The hospitals can refuse before the command ends.
         Assert.That(output + error, Does.Contain("is accepted").Or.Contain("was accepted and failed at once"));
-        return await scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), Patience);
+        return await scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
     }
 }

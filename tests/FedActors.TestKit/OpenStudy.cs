@@ -112,7 +112,7 @@ public sealed class OpenStudy(
     /// <summary>
     /// Signs a job's file, for a test that tells the scheduler itself. Call <see cref="ProposeAsync"/> first.
     /// </summary>
-    public Scheduling.Submit SignJob(string jobFile)
+    public SchedulerProtocol.Submit SignJob(string jobFile)
     {
         ApproveTraining(jobFile);
         return new(SignText(File.ReadAllText(jobFile)), jobFile);

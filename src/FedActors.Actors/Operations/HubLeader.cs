@@ -141,7 +141,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         {
             if (!_scheduler.IsNobody())
                 ForwardToScheduler(message);
-            else if (message is WhenLeading or Scheduling.WhenEnded || _isLeading && !_isLate)
+            else if (message is WhenLeading or SchedulerProtocol.WhenEnded || _isLeading && !_isLate)
                 Stash.Stash();
             else
                 Sender.Tell(new NotLeading(_isLeading));

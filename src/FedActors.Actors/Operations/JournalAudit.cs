@@ -24,7 +24,7 @@ internal sealed class JournalAudit : ReceivePersistentActor
         Recover<RecoveryCompleted>(_ =>
         {
             _asker.Tell(_links.Count > 0
-                ? new Scheduling.Audited([.. _links])
+                ? new SchedulerProtocol.Audited([.. _links])
                 : Refused(ExitCode.NotReady, FaultNumber.NothingCommitted, "The journal has no event yet.",
                     "Try again after the job has started."));
             Context.Stop(Self);
@@ -50,6 +50,6 @@ internal sealed class JournalAudit : ReceivePersistentActor
                 + $"events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));
 
-    private Scheduling.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
+    private SchedulerProtocol.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
         new(exitCode, [new Fault(number, what, $"journal of {PersistenceId}", fix)]);
 }

@@ -64,7 +64,7 @@ public sealed class RemoteHospitals(
 
     public long CountSumBytesSent(string job) => Files?.CountSumBytesSent(job) ?? 0;
 
-    public Scheduling.HospitalView Describe(HospitalId hospital) =>
+    public SchedulerProtocol.HospitalView Describe(HospitalId hospital) =>
         new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
         {
             Version = VersionOf(hospital),

@@ -16,53 +16,6 @@ using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Training;
 
-/// <summary>A hospital's ledger and noise, for a job with differential privacy.</summary>
-/// <param name="Limit">The policy's budget for all jobs together.</param>
-/// <param name="NominalPatients">The hospital's public number of patients.</param>
-/// <param name="Random">The operating system's generator.</param>
-/// <param name="Clock">Dates the ledger's records.</param>
-/// <param name="OwnKey">Verifies the heads that the hospital signed. Null if the hospital has no key.</param>
-public sealed record RoundPrivacy(
-    IStoredLedger Ledger, PrivacyBudget Limit, long NominalPatients, IRandomSource Random, TimeProvider Clock,
-    SitePublicKey? OwnKey)
-{
-    /// <inheritdoc cref="ChargeRequest.JobDelta"/>
-    public double? JobDelta { get; init; }
-
-    /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
-    /// charge stops.</summary>
-    public PrivacyRefusal? Compare(RoundProtocol.RoundOffered offer, HospitalId hospital)
-    {
-        foreach (var head in offer.Ledgers.Where(head => head.Hospital == hospital))
-        {
-            if (OwnKey is { } own && Ledger.Witness(head, own, Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
-                return disputed.Reason;
-        }
-        return null;
-    }
-
-    /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>
-    public PrivacyRefusal? Try(ChargeRequest request) =>
-        Ledger.Refusal
-            ?? (Ledger.Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow()) as LedgerDecision.Refused)?.Reason;
-
-    /// <summary>Stores the charge, if the ledger accepts it.</summary>
-    public LedgerDecision Charge(ChargeRequest request) => Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());
-
-    private ChargeRequest Bound(ChargeRequest request) => request with { JobDelta = JobDelta };
-}
-
-/// <summary>How a round went. Only a refusal may leave the hospital.</summary>
-/// <param name="HasFailed">Whether training or evaluation ended early.</param>
-/// <param name="Cause">The exception that ended it; null if numbers were not finite.</param>
-/// <param name="Refusal">Why the ledger refused the round. If not null, there is no update.</param>
-public readonly record struct RoundOutcome(bool HasFailed, Exception? Cause, PrivacyRefusal? Refusal = null)
-{
-    /// <summary>For the hospital's log in a job with noise: the first tensor that exceeded the range, or null.
-    /// </summary>
-    public string? TensorBeyond { get; init; }
-}
-
 /// <summary>Makes a hospital's update for one round.</summary>
 /// <param name="Offer">With the plan of the step. In training, its round counts only the rounds of training.</param>
 /// <param name="Model">The round's model.</param>
@@ -106,12 +59,12 @@ public sealed record HospitalRound(
     /// <summary>Charges the ledger, trains, adds the noise and encodes.</summary>
     /// <param name="encoded">Length <see cref="BytesOf"/>; overwritten unless the ledger refuses.</param>
     /// <exception cref="OperationCanceledException">The round is over.</exception>
-    public ValueTask<RoundOutcome> MakeUpdateAsync(Memory<byte> encoded, CancellationToken stop)
+    public ValueTask<StepOutcome> MakeUpdateAsync(Memory<byte> encoded, CancellationToken stop)
     {
         if (Plan.Privacy.Mode == PrivacyMode.Off)
             return MakePlainAsync(encoded, stop);
         if (Charge(Privacy!) is { } refusal)
-            return new(new RoundOutcome(HasFailed: false, Cause: null, refusal));
+            return new(new StepOutcome(HasFailed: false, Cause: null, refusal));
         // From here on the result is an update, whatever the patients' values are.
         var training = new PrivateTraining(Plan, JobPrivacy.GridOf(Plan, Offer.Cohort.Length), Privacy!.Random);
         return Plan.Privacy.Mode switch
@@ -151,7 +104,7 @@ public sealed record HospitalRound(
     private static UpdateCode ChooseCode(JobPlan plan, FixedPointCode code) =>
         plan.Training.Robust is null ? code : RoundCode.ForSingleUpdates(code);
 
-    private async ValueTask<RoundOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<StepOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
     {
         var code = ChooseCode(Plan, Code);
         var encoder = new UpdateEncoder(Layout, code, Model)
@@ -171,7 +124,7 @@ public sealed record HospitalRound(
             Loss = double.IsFinite(result.Loss) ? result.Loss : null,
         };
         encoder.Encode(Element, update.Bytes.Span, details, encoded.Span);
-        return new RoundOutcome(details.HasFailed, cause ?? notCounted);
+        return new StepOutcome(details.HasFailed, cause ?? notCounted);
     }
 
     // SCAFFOLD's control follows from the update as sent, which may have been shortened.
@@ -183,7 +136,7 @@ public sealed record HospitalRound(
         Scaffold.Advance(Own.AsSpan(at, sent.Length), server, sent, training.LocalSteps, training.LearningRate);
     }
 
-    private async ValueTask<RoundOutcome> ProtectHospitalAsync(
+    private async ValueTask<StepOutcome> ProtectHospitalAsync(
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
         using var trained = new UpdateBuffer(Layout, Code, encoded);
@@ -194,10 +147,10 @@ public sealed record HospitalRound(
         var released = new long[Model.Length];
         training.ReleaseUpdate(update, released);
         Code.EncodeWhole(released, 1, encoded.Span);
-        return new RoundOutcome(cause is not null, cause);
+        return new StepOutcome(cause is not null, cause);
     }
 
-    private async ValueTask<RoundOutcome> ProtectPatientsAsync(
+    private async ValueTask<StepOutcome> ProtectPatientsAsync(
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
         var weights = Model.Parameters.ToArray();
@@ -207,7 +160,7 @@ public sealed record HospitalRound(
             var sum = new long[weights.Length];
             await training.ReleaseAsync(trainer, weights, sum, stop);
             Code.EncodeWhole(sum, patients, encoded.Span);
-            return new RoundOutcome(training.Cause is not null, training.Cause);
+            return new StepOutcome(training.Cause is not null, training.Cause);
         }
         var update = new double[weights.Length];
         await training.TrainAsync(trainer, patients, weights, update, stop);
@@ -215,13 +168,13 @@ public sealed record HospitalRound(
     }
 
     // Encodes an update that has all its noise. Only its values and the public weight leave the hospital.
-    private RoundOutcome EncodeNoisy(Span<double> update, long patients, Exception? cause, Span<byte> encoded)
+    private StepOutcome EncodeNoisy(Span<double> update, long patients, Exception? cause, Span<byte> encoded)
     {
         var details = new UpdateDetails(Code.LimitWeight(patients));
         var bytes = MemoryMarshal.AsBytes(update);
         var beyond = new UpdateEncoder(Layout, Code, Model).Encode(ElementType.Float64, bytes, details, encoded);
         var first = Layout.NameTensors(beyond).FirstOrDefault();
-        return new RoundOutcome(cause is not null, cause) { TensorBeyond = first };
+        return new StepOutcome(cause is not null, cause) { TensorBeyond = first };
     }
 
     // The update has the layout's type. It leaves out layers that stay at the hospital.

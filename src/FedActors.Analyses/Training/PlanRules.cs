@@ -50,7 +50,7 @@ public static class PlanRules
 
     // A policy gives upper limits. A negative number would pass them.
     private static string? SettingOutOfRange(JobPlan plan) => plan.Parts()
-        .SelectMany(part => PlanFields.Of(part.GetType())
+        .SelectMany(part => SettingFields.Of(part.GetType())
             .Where(field => field.Setting is { } setting && field.Property.GetValue(part) switch
             {
                 int number => !setting.Allows(number),

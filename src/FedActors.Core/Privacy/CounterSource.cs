@@ -8,7 +8,6 @@
 //  Proof:    CounterSource.md
 
 using System.Security.Cryptography;
-using FedActors.Core.Numerics;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 

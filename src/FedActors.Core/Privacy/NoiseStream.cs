@@ -29,7 +29,7 @@ public sealed class NoiseStream : IDisposable
     }
 
     /// <summary>Independent random bits.</summary>
-    public RandomWords Words { get; }
+    internal RandomWords Words { get; }
 
     /// <summary>Draws at least one and at most <paramref name="count"/> independent numbers. They are valid until the
     /// next call.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

@@ -121,7 +121,7 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
     }
 
     private async Task FollowAsync(
-        ProgramLine line, ProgramProcess? process, TaskFiles files, IProgress<TrainingProgress>? observer,
+        ProgramLine line, ProgramProcess? process, TaskFiles files, IProgress<StepProgress>? observer,
         CancellationToken stop)
     {
         var watch = new ProgressWatch(Program.Patience);
@@ -133,7 +133,7 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
                 throw new FaultException(process!.BrokenLimit ?? choice.Faults.DescribeEarlyEnd(process));
             var progress = line.Progress;
             if (progress is { Done: { } done, Total: { } total })
-                observer?.Report(new TrainingProgress(done, total));
+                observer?.Report(new StepProgress(done, total));
             if (progress is not null)
                 watch.Observe(progress);
             if (watch.HasStalled)

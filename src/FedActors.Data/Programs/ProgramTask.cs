@@ -18,7 +18,7 @@ internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulo
     public Digest? ModelHash { get; init; }
 
     /// <inheritdoc cref="TrainingTask.Progress"/>
-    public IProgress<TrainingProgress>? Progress { get; init; }
+    public IProgress<StepProgress>? Progress { get; init; }
 
     /// <summary>Whether the program should draw pictures of held-out patients.</summary>
     public bool WantsPictures { get; init; }

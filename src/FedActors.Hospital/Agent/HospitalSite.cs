@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Core.Approvals;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Agent;
 

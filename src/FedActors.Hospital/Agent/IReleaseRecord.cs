@@ -1,5 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,14 +1,16 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Approvals;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Agent;
 

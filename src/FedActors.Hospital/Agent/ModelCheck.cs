@@ -1,8 +1,8 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Agent;
 

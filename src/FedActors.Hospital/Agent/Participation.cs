@@ -1,13 +1,12 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using FedActors.Core.Studies;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,11 +1,10 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Agent;
 

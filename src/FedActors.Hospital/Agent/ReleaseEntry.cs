@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,7 +1,8 @@
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Agent;
 

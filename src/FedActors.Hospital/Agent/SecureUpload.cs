@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Approvals;
 using FedActors.Core.Studies;
+using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Core.Approvals;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
 using FedActors.Core.Studies;
-using static FedActors.Core.Studies.StudyProtocol;
+using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,7 +1,6 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Agent;
 

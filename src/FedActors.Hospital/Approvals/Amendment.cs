@@ -1,4 +1,5 @@
-using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 

@@ -1,7 +1,7 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Approvals;
 

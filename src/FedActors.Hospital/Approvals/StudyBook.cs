@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Approvals;
 

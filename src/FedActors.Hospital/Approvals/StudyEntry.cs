@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 

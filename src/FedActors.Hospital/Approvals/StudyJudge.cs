@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
-using static FedActors.Core.Studies.StudyProtocol;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hospital.Approvals;
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
 

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Noise;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Policy;
 

@@ -1,3 +1,9 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Hospital.Policy;
 
 /// <summary>A hospital's ledger and noise, for a job with differential privacy.</summary>

@@ -1,5 +1,6 @@
-using System.Collections.Immutable;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 
 namespace FedActors.Hospital.Policy;
 

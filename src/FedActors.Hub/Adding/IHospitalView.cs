@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Adding;
@@ -25,7 +26,7 @@ public interface IHospitalView
     ImmutableHashSet<HospitalId> Suspended => [];
 
     /// <summary>The hospital's connection, for operators.</summary>
-    Scheduling.HospitalView Describe(HospitalId hospital) =>
+    SchedulerProtocol.HospitalView Describe(HospitalId hospital) =>
         new(hospital, ExplainAbsence(hospital) is null, null, null);
 
     /// <summary>How long an open round waits for an absent hospital.</summary>

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

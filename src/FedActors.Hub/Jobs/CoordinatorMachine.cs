@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Faults;

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

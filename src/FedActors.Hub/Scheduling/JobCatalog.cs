@@ -58,7 +58,7 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
 
     /// <summary>Reads a new job.</summary>
     /// <exception cref="FaultException">The job has faults, or its study's hospitals cannot carry it out.</exception>
-    public AnalysisRun Admit(Scheduling.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
+    public AnalysisRun Admit(SchedulerProtocol.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
     {
         var signed = submit.Job;
         if (!signed.IsGenuine(roster))
@@ -92,7 +92,7 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
     /// <exception cref="FaultException">FA-4008: the job names weights that its author neither has nor may read.
     /// </exception>
     public static SchedulerEvent.JobSubmitted DescribeSubmission(
-        Scheduling.Submit submit, AnalysisRun run, Roster roster, SchedulerState state, DateTimeOffset now)
+        SchedulerProtocol.Submit submit, AnalysisRun run, Roster roster, SchedulerState state, DateTimeOffset now)
     {
         var signed = submit.Job;
         var readers = MemberKey.ListPeople(state.FindStudy(signed.Study)!.Plan, roster).Select(person => person.Key);

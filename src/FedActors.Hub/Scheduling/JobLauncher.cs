@@ -76,7 +76,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public bool HasNoise => Run.Job.HasNoise;
 
     /// <summary>Adds the job's stage, progress and reason to wait. The journal does not hold them.</summary>
-    public Scheduling.JobView Complete(Scheduling.JobView view)
+    public SchedulerProtocol.JobView Complete(SchedulerProtocol.JobView view)
     {
         var job = view.Job;
         if (job.Reason.Length == 0 && !IsActive)
@@ -422,7 +422,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private void AnswerSubmitter(string? notice)
     {
-        Effects.Send(_submitter, new Scheduling.Accepted(name, WasNew: true) { Notice = notice });
+        Effects.Send(_submitter, new SchedulerProtocol.Accepted(name, WasNew: true) { Notice = notice });
         _submitter = Peer.Nobody;
     }
 

@@ -13,7 +13,7 @@ namespace FedActors.Hub.Scheduling;
 /// <summary>
 /// Keeps a hub's studies and jobs, and carries out people's commands. Each unfinished job has its own
 /// <see cref="JobLauncher"/> and its own coordinator, and waits for no other job. An ended job is only a record in the
-/// state. Messages: <see cref="Scheduling"/>.
+/// state. Messages: <see cref="SchedulerProtocol"/>.
 /// </summary>
 public sealed class SchedulerMachine(HubContext hub) : StateMachine
 {
@@ -117,57 +117,57 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         switch (command)
         {
-            case Scheduling.IJobCommand { Job: var job } when State.Find(job) is null:
+            case SchedulerProtocol.IJobCommand { Job: var job } when State.Find(job) is null:
                 Refuse(sender,
                     new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
                 break;
-            case Scheduling.Propose propose:
+            case SchedulerProtocol.Propose propose:
                 Propose(propose.Study, sender);
                 break;
-            case Scheduling.StudiesWanted:
+            case SchedulerProtocol.StudiesWanted:
                 Relay.ShowStudies(sender);
                 break;
-            case Scheduling.DatasetsWanted:
+            case SchedulerProtocol.DatasetsWanted:
                 Relay.ShowDatasets(sender);
                 break;
-            case Scheduling.Submit submit:
+            case SchedulerProtocol.Submit submit:
                 Submit(submit, sender);
                 break;
-            case Scheduling.KeepStart keep:
+            case SchedulerProtocol.KeepStart keep:
                 KeepUpload(keep, sender);
                 break;
-            case Scheduling.StartKept kept:
+            case SchedulerProtocol.StartKept kept:
                 UseUpload(State.Find(kept.Job)!, sender);
                 break;
-            case Scheduling.Abort abort:
+            case SchedulerProtocol.Abort abort:
                 Abort(abort, sender);
                 break;
-            case Scheduling.Pause pause:
+            case SchedulerProtocol.Pause pause:
                 Pause(pause, sender);
                 break;
-            case Scheduling.Resume resume:
+            case SchedulerProtocol.Resume resume:
                 Resume(resume, sender);
                 break;
-            case Scheduling.Suspend suspend:
+            case SchedulerProtocol.Suspend suspend:
                 Suspend(suspend, sender);
                 break;
-            case Scheduling.ViewWanted:
+            case SchedulerProtocol.ViewWanted:
                 Effects.Send(sender, Describe());
                 break;
-            case Scheduling.Ask ask when _launchers.TryGetValue(ask.Job, out var launcher):
+            case SchedulerProtocol.Ask ask when _launchers.TryGetValue(ask.Job, out var launcher):
                 Effects.Forward(launcher.Coordinator, ask.Question, sender);
                 break;
-            case Scheduling.Ask ask:
+            case SchedulerProtocol.Ask ask:
                 AskJournal(ask.Job, ask.Question, sender);
                 break;
-            case Scheduling.ResultWanted wanted:
+            case SchedulerProtocol.ResultWanted wanted:
                 var result = State.Find(wanted.Job)!.Result.GetValueOrDefault();
                 Effects.Forward(Peer.Blobs, new BlobProtocol.Get(result), sender);
                 break;
-            case Scheduling.AuditWanted wanted:
+            case SchedulerProtocol.AuditWanted wanted:
                 Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
                 break;
-            case Scheduling.WhenEnded:
+            case SchedulerProtocol.WhenEnded:
                 _awaitingEnd.Add(sender);
                 AnswerIfAllEnded();
                 break;
@@ -245,13 +245,13 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 Record(events);
                 if (!events.IsEmpty)
                     Effects.Info("Study {Study} of {Person} is proposed", study.Plan.Name, study.Author);
-                Effects.Send(sender, new Scheduling.Accepted(study.Plan.Name, WasNew: !events.IsEmpty));
+                Effects.Send(sender, new SchedulerProtocol.Accepted(study.Plan.Name, WasNew: !events.IsEmpty));
                 Relay.AskAnew(study.Hash, study);
                 break;
         }
     }
 
-    private void Submit(Scheduling.Submit submit, Peer sender)
+    private void Submit(SchedulerProtocol.Submit submit, Peer sender)
     {
         SchedulerEvent.JobSubmitted submitted;
         try
@@ -273,7 +273,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                     "Give the changed job another name. The existing job and its models stay unchanged."));
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
-                Effects.Send(sender, new Scheduling.Accepted(submitted.Job, WasNew: false));
+                Effects.Send(sender, new SchedulerProtocol.Accepted(submitted.Job, WasNew: false));
                 break;
             case Decision<SchedulerEvent>.Accepted
                 when new PersonQuota(State, submit.Job.Author, Now).Check(submitted) is { } full:
@@ -287,7 +287,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         }
     }
 
-    private void Abort(Scheduling.Abort abort, Peer sender)
+    private void Abort(SchedulerProtocol.Abort abort, Peer sender)
     {
         if (!TryChange(State.DecideAbort(abort.Job, abort.Reason, Now), abort.Job, "There is nothing to end.", sender))
             return;
@@ -295,7 +295,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         _launchers[abort.Job].Interrupt(abort.Reason);
     }
 
-    private void Pause(Scheduling.Pause pause, Peer sender)
+    private void Pause(SchedulerProtocol.Pause pause, Peer sender)
     {
         var decision = State.DecidePause(pause.Job, pause.Reason, Now);
         if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender))
@@ -304,7 +304,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         _launchers[pause.Job].Interrupt($"An operator paused the job: {pause.Reason}");
     }
 
-    private void Resume(Scheduling.Resume resume, Peer sender)
+    private void Resume(SchedulerProtocol.Resume resume, Peer sender)
     {
         const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
         if (!TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
@@ -313,7 +313,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         _launchers[resume.Job].AskHospitals();
     }
 
-    private void Suspend(Scheduling.Suspend asked, Peer sender)
+    private void Suspend(SchedulerProtocol.Suspend asked, Peer sender)
     {
         var members = hub.Hospitals.Members;
         var hospital = members.FirstOrDefault(member => member.ToString() == asked.Hospital);
@@ -329,7 +329,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
         Record(events);
         Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
-        Effects.Send(sender, new Scheduling.Accepted(asked.Hospital, WasNew: !events.IsEmpty));
+        Effects.Send(sender, new SchedulerProtocol.Accepted(asked.Hospital, WasNew: !events.IsEmpty));
         if (events.IsEmpty)
             return;
         if (asked.Reason is null)
@@ -348,7 +348,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         }
         var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
         Record(events);
-        Effects.Send(sender, new Scheduling.Accepted(job, WasNew: !events.IsEmpty));
+        Effects.Send(sender, new SchedulerProtocol.Accepted(job, WasNew: !events.IsEmpty));
         return !events.IsEmpty;
     }
 
@@ -358,14 +358,14 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         foreach (var fault in faults)
             Effects.Warn("Refused: {Fault}", fault);
-        Effects.Send(sender, new Scheduling.Refused(exitCode, faults));
+        Effects.Send(sender, new SchedulerProtocol.Refused(exitCode, faults));
     }
 
-    private Scheduling.View Describe()
+    private SchedulerProtocol.View Describe()
     {
         var hospitals = hub.Hospitals.Members.Select(hospital =>
             hub.Hospitals.Describe(hospital) with { Suspended = State.Suspended.GetValueOrDefault(hospital) });
-        return new Scheduling.View([.. State.Jobs.Select(Describe)], [.. hospitals])
+        return new SchedulerProtocol.View([.. State.Jobs.Select(Describe)], [.. hospitals])
         {
             Patience = hub.Hospitals.Patience,
             Studies = [.. State.Studies],
@@ -374,9 +374,9 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         };
     }
 
-    private Scheduling.JobView Describe(ScheduledJob job)
+    private SchedulerProtocol.JobView Describe(ScheduledJob job)
     {
-        var view = new Scheduling.JobView(job, job.Stage, () => Jobs.Find(job)) { Progress = job.Progress };
+        var view = new SchedulerProtocol.JobView(job, job.Stage, () => Jobs.Find(job)) { Progress = job.Progress };
         return _launchers.GetValueOrDefault(job.Name)?.Complete(view) ?? view;
     }
 
@@ -470,7 +470,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         if (_launchers.Count > 0 || State.LastEnded is not { } last)
             return;
         foreach (var asker in _awaitingEnd)
-            Effects.Send(asker, new Scheduling.Ended(last.Stage, last.Reason));
+            Effects.Send(asker, new SchedulerProtocol.Ended(last.Stage, last.Reason));
         _awaitingEnd.Clear();
     }
 
@@ -481,7 +481,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         Effects.Forward(Peer.Blobs, new BlobProtocol.Put(name, weights) { Models = ListNeededStarts() }, Peer.Self);
     }
 
-    private void KeepUpload(Scheduling.KeepStart keep, Peer sender)
+    private void KeepUpload(SchedulerProtocol.KeepStart keep, Peer sender)
     {
         var job = State.Find(keep.Job)!;
         if (job.CheckUpload() is { } unwanted)
@@ -501,7 +501,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             return;
         }
         Record(new SchedulerEvent.StartChosen(Now, job.Name, job.GivenStart!.Value));
-        Effects.Send(sender, new Scheduling.Accepted(job.Name, WasNew: true));
+        Effects.Send(sender, new SchedulerProtocol.Accepted(job.Name, WasNew: true));
     }
 
     // A job that has failed or was aborted can be submitted again. It then reads its copy of an earlier model again.

@@ -220,22 +220,22 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         }
     }
 
-    private Scheduling.Datasets DescribeDatasets()
+    private SchedulerProtocol.Datasets DescribeDatasets()
     {
         var known = Hospitals.Members.Where(hospital => FindPartner(hospital).Datasets is not null).ToImmutableArray();
         var lists = known.Select(hospital => new DatasetsListed(hospital, FindPartner(hospital).Datasets!.Value));
-        return new Scheduling.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
+        return new SchedulerProtocol.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
     }
 
-    private Scheduling.Studies DescribeStudies() => new([.. scheduler.State.Proposals.Select(Describe)]);
+    private SchedulerProtocol.Studies DescribeStudies() => new([.. scheduler.State.Proposals.Select(Describe)]);
 
-    private Scheduling.StudyView Describe(SchedulerEvent.StudyProposed proposal)
+    private SchedulerProtocol.StudyView Describe(SchedulerEvent.StudyProposed proposal)
     {
         var study = proposal.Study;
         var answered = study.Plan.Hospitals.Where(hospital => FindPartner(hospital).Answers.ContainsKey(study.Hash));
         var answers = answered.ToImmutableDictionary(
             hospital => hospital, hospital => _partners[hospital].Answers[study.Hash]);
-        return new Scheduling.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached), proposal.At);
+        return new SchedulerProtocol.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached), proposal.At);
     }
 
     // A suspended hospital gets no message either.

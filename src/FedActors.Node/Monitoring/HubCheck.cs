@@ -28,7 +28,7 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         }
         try
         {
-            var view = await hub.Operators.AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+            var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
             Connections =
                 view.Hospitals.ToImmutableDictionary(one => one.Hospital, one => IsConnected(one, view.Patience));
         }
@@ -45,6 +45,6 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(listener => listener.Port == port);
 
     // A suspended hospital is not attached to any round, but it can be connected.
-    private bool IsConnected(Scheduling.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
+    private bool IsConnected(SchedulerProtocol.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
         || hospital.Suspended is not null && clock.GetUtcNow() - hospital.LastHeard <= patience;
 }

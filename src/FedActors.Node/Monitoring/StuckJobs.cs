@@ -19,7 +19,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
     {
         try
         {
-            var view = await hub.Operators.AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+            var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
             return [.. view.Jobs.Select(Describe).OfType<Need>()];
         }
         catch (FaultException e) when (e.Faults[0].Number == FaultNumber.NodeNotLeading)
@@ -28,7 +28,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
         }
     }
 
-    private Need? Describe(Scheduling.JobView job)
+    private Need? Describe(SchedulerProtocol.JobView job)
     {
         var since = FindLastMove(job);
         var isDue = clock.GetUtcNow() - since >= node.Hub!.StuckAfter;
@@ -43,7 +43,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
     }
 
     // A job moves when it is submitted, resumed, first runs, or commits a round. Failed attempts are no move.
-    private DateTimeOffset FindLastMove(Scheduling.JobView job)
+    private DateTimeOffset FindLastMove(SchedulerProtocol.JobView job)
     {
         var start = _starts.GetValueOrDefault(job.Job.Name);
         if (job.Stage == JobStage.Paused || job.Stage == JobStage.Running && !start.HasRun)

@@ -17,13 +17,13 @@ public sealed class SecretBuffer : IDisposable
     private readonly byte[] _bytes;
     private bool _wiped;
 
-    internal SecretBuffer(int length) => _bytes = GC.AllocateArray<byte>(length, pinned: true);
+    public SecretBuffer(int length) => _bytes = GC.AllocateArray<byte>(length, pinned: true);
 
     /// <summary>Number of bytes.</summary>
     public int Length => _bytes.Length;
 
     /// <exception cref="ObjectDisposedException">The bytes were already wiped.</exception>
-    internal Span<byte> Span
+    public Span<byte> Span
     {
         get
         {
@@ -32,7 +32,7 @@ public sealed class SecretBuffer : IDisposable
         }
     }
 
-    internal Span<byte> this[Range range] => Span[range];
+    public Span<byte> this[Range range] => Span[range];
 
     /// <summary>Zeroes the bytes. A second call does nothing.</summary>
     public void Dispose()

@@ -34,13 +34,13 @@ public sealed class HubLeaderTests : VirtualTimeTest
     [Test]
     public void A_command_at_a_node_that_does_not_lead_is_refused_at_once_and_never_carried_out()
     {
-        _leader.Tell(new Scheduling.Suspend("a", "new scanner"), TestActor);
+        _leader.Tell(new SchedulerProtocol.Suspend("a", "new scanner"), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
 
         _leader.Tell(new HubLeader.Lead());
-        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
 
-        Assert.That(ExpectMsg<Scheduling.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
+        Assert.That(ExpectMsg<SchedulerProtocol.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
     [Test]
@@ -49,7 +49,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         using var away = new ManualResetEventSlim();
         _claim = () => away.Wait(TimeSpan.FromMinutes(1));
         _leader.Tell(new HubLeader.Lead());
-        _leader.Tell(new Scheduling.Suspend("a", "new scanner"), TestActor);
+        _leader.Tell(new SchedulerProtocol.Suspend("a", "new scanner"), TestActor);
         await Received(_leader);
 
         Advance(OperatorHub.Patience);
@@ -57,8 +57,8 @@ public sealed class HubLeaderTests : VirtualTimeTest
         away.Set();
         await _leader.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(30));
 
-        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
-        Assert.That(ExpectMsg<Scheduling.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
+        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        Assert.That(ExpectMsg<SchedulerProtocol.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
     }
 
     [Test]
@@ -73,7 +73,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
         Advance(TimeSpan.FromMinutes(1));
 
-        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
         Assert.That(_claims, Is.EqualTo(1));
     }
@@ -98,7 +98,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         answer.Set();
 
         ExpectMsg<HubLeader.Resigned>();
-        _leader.Tell(new Scheduling.ViewWanted(), TestActor);
+        _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<HubLeader.NotLeading>().IsBeginning, Is.False);
     }
 

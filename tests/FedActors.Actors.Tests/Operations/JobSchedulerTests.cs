@@ -43,7 +43,7 @@ public sealed class JobSchedulerTests : ActorTest
         };
         _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals));
         _scheduler = _open();
-        Accepted(new Scheduling.Propose(_study.Signed));
+        Accepted(new SchedulerProtocol.Propose(_study.Signed));
     }
 
     [Test]
@@ -51,7 +51,7 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("first");
         _blobs.ExpectMsg<BlobProtocol.Put>();
-        Accepted(new Scheduling.Pause("study.first", "maintenance"));
+        Accepted(new SchedulerProtocol.Pause("study.first", "maintenance"));
 
         Submit("second");
 
@@ -70,7 +70,7 @@ public sealed class JobSchedulerTests : ActorTest
         await ExpectTerminatedAsync(coordinator);
 
         Assert.That(
-            Ask<JobProtocol.JobRecords>(new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
+            Ask<JobProtocol.JobRecords>(new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
             Is.Empty);
 
         var reader = LastSender;
@@ -82,13 +82,13 @@ public sealed class JobSchedulerTests : ActorTest
     public async Task A_hub_that_starts_again_knows_how_far_a_paused_job_is()
     {
         Submit("small");
-        Accepted(new Scheduling.Pause("study.small", "maintenance"));
+        Accepted(new SchedulerProtocol.Pause("study.small", "maintenance"));
         await _scheduler.GracefulStop(TimeSpan.FromSeconds(30));
 
         _scheduler = _open();
 
         // The Coordinator answers the scheduler before it answers this question.
-        Ask<JobProtocol.JobRecords>(new Scheduling.Ask("study.small", new JobProtocol.RecordsWanted()));
+        Ask<JobProtocol.JobRecords>(new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted()));
         Assert.That(Jobs()[0].Progress?.Committed, Is.EqualTo(0));
     }
 
@@ -101,11 +101,11 @@ public sealed class JobSchedulerTests : ActorTest
         for (var job = 0; job < PersonQuota.MostUnfinished; job++)
             _scheduler.Tell(Sign($"j{job}"), ActorRefs.Nobody);
 
-        Assert.That(Ask<Scheduling.Refused>(Sign("last")).Faults[0].Number, Is.EqualTo(FaultNumber.QuotaReached));
-        Accepted(new Scheduling.Abort("study.j0", "A test."));
+        Assert.That(Ask<SchedulerProtocol.Refused>(Sign("last")).Faults[0].Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Accepted(new SchedulerProtocol.Abort("study.j0", "A test."));
         Accepted(Sign("last"));
 
-        Scheduling.Submit Sign(string job) =>
+        SchedulerProtocol.Submit Sign(string job) =>
             _study.Sign(SmallFederation.JobText(job, model)) with { WithWeights = true };
     }
 
@@ -114,10 +114,10 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("small");
 
-        var first = Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs[0].Plan;
+        var first = Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs[0].Plan;
 
         Assert.That(first, Is.Not.Null);
-        Assert.That(Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs[0].Plan, Is.SameAs(first));
+        Assert.That(Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs[0].Plan, Is.SameAs(first));
     }
 
     [Test]
@@ -125,7 +125,7 @@ public sealed class JobSchedulerTests : ActorTest
     {
         Submit("small", Open);
 
-        Accepted(new Scheduling.Pause("study.small", "maintenance"));
+        Accepted(new SchedulerProtocol.Pause("study.small", "maintenance"));
 
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused }));
     }
@@ -137,7 +137,7 @@ public sealed class JobSchedulerTests : ActorTest
         var start = _blobs.ExpectMsg<BlobProtocol.Put>();
         _blobs.Reply(new BlobProtocol.Missing(start.Name));
 
-        var ended = Ask<Scheduling.Ended>(new Scheduling.WhenEnded());
+        var ended = Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded());
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(ended.Reason, Does.StartWith(FaultNumber.BlobDamaged.Code()));
@@ -145,9 +145,9 @@ public sealed class JobSchedulerTests : ActorTest
 
     private void Submit(string job, string keys = "") => Accepted(_study.Sign(SmallFederation.JobText(job, keys)));
 
-    private void Accepted(object command) => Assert.That(Ask<Scheduling.Accepted>(command).WasNew, Is.True);
+    private void Accepted(object command) => Assert.That(Ask<SchedulerProtocol.Accepted>(command).WasNew, Is.True);
 
-    private ImmutableArray<Scheduling.JobView> Jobs() => Ask<Scheduling.View>(new Scheduling.ViewWanted()).Jobs;
+    private ImmutableArray<SchedulerProtocol.JobView> Jobs() => Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs;
 
     private IEnumerable<JobStage> Stages() => Jobs().Select(job => job.Stage);
 

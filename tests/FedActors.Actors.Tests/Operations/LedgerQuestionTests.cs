@@ -36,17 +36,17 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(hospitals, _blobs, new ModelCaches(), Clock, ActorRefs.Nobody, study.Hub), hospitals));
-        await _scheduler.Ask<Scheduling.Accepted>(new Scheduling.Propose(study.Signed));
+        await _scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study.Signed));
         var job = SmallFederation.JobText(
             "noisy", "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
         _scheduler.Tell(study.Sign(job), TestActor);
         // The scheduler writes the job before it asks the hospitals and sets its timer.
         // Only a reply waits for that write.
-        await _scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
+        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
         await Received(approving);
-        await _scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
+        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
         Advance(TimeSpan.FromSeconds(1));
-        ExpectMsg<Scheduling.Accepted>();
+        ExpectMsg<SchedulerProtocol.Accepted>();
         foreach (var hospital in Hospitals)
             Assert.That(Told<WitnessProtocol.LedgersAsked>(hospital).Of, Is.EquivalentTo(Hospitals.Remove(hospital)));
     }
@@ -74,7 +74,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
 
         Answer(Hospitals[2], HeadOf(Hospitals[1], 7));
         // The scheduler writes the head before it tells the coordinator. Only a reply waits for that write.
-        await _scheduler.Ask<Scheduling.View>(new Scheduling.ViewWanted(), TimeSpan.FromSeconds(10));
+        await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
 
         Assert.That(OfferedTo(Hospitals[1], first).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
     }

@@ -70,7 +70,7 @@ public sealed class OperatorHubTests : ActorTest
         {
             Readers = [default],
         };
-        var view = new Scheduling.View([new Scheduling.JobView(job, stage, () => Plans.Small())], []);
+        var view = new SchedulerProtocol.View([new SchedulerProtocol.JobView(job, stage, () => Plans.Small())], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }
@@ -84,10 +84,10 @@ public sealed class OperatorHubTests : ActorTest
 
     private sealed class Scheduler : ReceiveActor
     {
-        public Scheduler(Scheduling.View view)
+        public Scheduler(SchedulerProtocol.View view)
         {
-            Receive<Scheduling.ViewWanted>(_ => Sender.Tell(view));
-            Receive<Scheduling.Submit>(_ => Sender.Tell(new Scheduling.Accepted("small", WasNew: true)));
+            Receive<SchedulerProtocol.ViewWanted>(_ => Sender.Tell(view));
+            Receive<SchedulerProtocol.Submit>(_ => Sender.Tell(new SchedulerProtocol.Accepted("small", WasNew: true)));
         }
     }
 }

@@ -125,11 +125,11 @@ public sealed class RoundReportTests
             Does.Contain("the training program failed"));
     }
 
-    private static Scheduling.JobView Job(string name, JobStage stage, string reason = "") => new(
+    private static SchedulerProtocol.JobView Job(string name, JobStage stage, string reason = "") => new(
         new ScheduledJob(name, PaperStudy.UnreadJob, Now, stage == JobStage.Running ? JobStage.Waiting : stage, reason,
             false), stage,
         () => Plans.Small(rounds: 60, minimum: 2));
 
-    private static Scheduling.View View(ImmutableArray<Scheduling.JobView> jobs, bool attached, string? suspended = null) =>
+    private static SchedulerProtocol.View View(ImmutableArray<SchedulerProtocol.JobView> jobs, bool attached, string? suspended = null) =>
         new(jobs, [new(Berlin, attached, Now, null), new(Paris, attached, Now, suspended)]);
 }

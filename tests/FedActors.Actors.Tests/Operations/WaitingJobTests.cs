@@ -42,8 +42,8 @@ public sealed class WaitingJobTests : VirtualTimeTest
             Analyses = job => job.ShortName == "exact" ? new OlderThanMean(job) : TrainingRounds.Alone(job),
         };
         _scheduler = Sys.ActorOf(JobScheduler.Props(hub, _hospitals));
-        _scheduler.Tell(new Scheduling.Propose(_study.Signed), TestActor);
-        ExpectMsg<Scheduling.Accepted>();
+        _scheduler.Tell(new SchedulerProtocol.Propose(_study.Signed), TestActor);
+        ExpectMsg<SchedulerProtocol.Accepted>();
     }
 
     [Test]
@@ -153,18 +153,18 @@ public sealed class WaitingJobTests : VirtualTimeTest
             _hospitals.Hear(hospital);
     }
 
-    private async Task<Scheduling.Accepted> SubmitAsync(string job, string keys = "")
+    private async Task<SchedulerProtocol.Accepted> SubmitAsync(string job, string keys = "")
     {
-        var accepted = _scheduler.Ask<Scheduling.Accepted>(_study.Sign(SmallFederation.JobText(job, keys)));
+        var accepted = _scheduler.Ask<SchedulerProtocol.Accepted>(_study.Sign(SmallFederation.JobText(job, keys)));
         // The answer waits for the scheduler's timer.
         while (!accepted.IsCompleted)
             await LookAsync();
         return await accepted;
     }
 
-    private ImmutableArray<Scheduling.JobView> Jobs()
+    private ImmutableArray<SchedulerProtocol.JobView> Jobs()
     {
-        _scheduler.Tell(new Scheduling.ViewWanted(), TestActor);
-        return ExpectMsg<Scheduling.View>().Jobs;
+        _scheduler.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        return ExpectMsg<SchedulerProtocol.View>().Jobs;
     }
 }

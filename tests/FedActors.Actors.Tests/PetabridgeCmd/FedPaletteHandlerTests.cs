@@ -79,7 +79,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         var asked = CreateTestProbe();
         var handler = Connect(Hub(JobStage.Waiting, asked));
         handler.Tell(new Command("rounds-watch", []), TestActor);
-        asked.ExpectMsg<Scheduling.ViewWanted>();
+        asked.ExpectMsg<SchedulerProtocol.ViewWanted>();
         Assert.That(ExpectMsg<CommandResponse>().Msg, Does.Contain("waits for hospitals"));
 
         Watch(handler);
@@ -111,18 +111,18 @@ public sealed class FedPaletteHandlerTests : ActorTest
                 TimeSpan.FromSeconds(1), Digest.Of("s"u8));
             var job = new ScheduledJob(
                 "small", PaperStudy.UnreadJob, At, stage, stage == JobStage.Done ? "its model" : "", false);
-            Receive<Scheduling.ViewWanted>(wanted =>
+            Receive<SchedulerProtocol.ViewWanted>(wanted =>
             {
                 asked.Tell(wanted);
-                Sender.Tell(new Scheduling.View(
-                    [new Scheduling.JobView(job, stage, () => null)],
-                        [new Scheduling.HospitalView(new HospitalId("berlin"), false, null, null)]));
+                Sender.Tell(new SchedulerProtocol.View(
+                    [new SchedulerProtocol.JobView(job, stage, () => null)],
+                        [new SchedulerProtocol.HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
             var result = new JobResult("small", JobPlan.Train, ["berlin", "paris"]).ToBytes();
-            Receive<Scheduling.ResultWanted>(_ => Sender.Tell(new BlobProtocol.Found(Digest.Of(result), [.. result])));
-            Receive<Scheduling.Ask>(ask => Sender.Tell(ask.Job == "small"
+            Receive<SchedulerProtocol.ResultWanted>(_ => Sender.Tell(new BlobProtocol.Found(Digest.Of(result), [.. result])));
+            Receive<SchedulerProtocol.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
-                : new Scheduling.Refused(ExitCode.BadInput, [])));
+                : new SchedulerProtocol.Refused(ExitCode.BadInput, [])));
         }
     }
 }

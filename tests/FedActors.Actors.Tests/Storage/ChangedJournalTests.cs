@@ -92,13 +92,13 @@ public sealed class ChangedJournalTests
             var hub = new HubServices(hospitals, Nobody.Instance, new(), TimeProvider.System, Nobody.Instance, null);
             var scheduler = system.ActorOf(JobScheduler.Props(hub, hospitals));
             foreach (var (number, reason) in more.Index())
-                await scheduler.Ask<Scheduling.Accepted>(new Scheduling.Suspend($"{members[number]}", reason), Patience);
+                await scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Suspend($"{members[number]}", reason), Patience);
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
                 .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);
-            failure.Send(scheduler, new Scheduling.ViewWanted());
-            var answer = failure.ReceiveWhere(said => said is Scheduling.View || IsFault(said), Patience);
-            return answer is Scheduling.View view
+            failure.Send(scheduler, new SchedulerProtocol.ViewWanted());
+            var answer = failure.ReceiveWhere(said => said is SchedulerProtocol.View || IsFault(said), Patience);
+            return answer is SchedulerProtocol.View view
                 ? string.Join(", ", view.Hospitals.Select(hospital => hospital.Suspended).OfType<string>())
                 : $"{((Error)answer).Message}";
         }

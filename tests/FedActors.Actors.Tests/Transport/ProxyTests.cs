@@ -157,7 +157,7 @@ public sealed class ProxyTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, Node hub, string name = "small")
     {
-        var ended = await hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(name), Is.EqualTo(await SmallFederation.Simulated(job)));
     }

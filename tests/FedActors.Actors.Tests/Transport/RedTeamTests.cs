@@ -123,7 +123,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         // Repeat all attacks in a loop while the federation trains.
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var training = hub.Scheduler.Ask<Scheduling.Ended>(new Scheduling.WhenEnded(), TimeSpan.FromSeconds(90));
+        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(90));
         await using (var inside = Attack())
         {
             do

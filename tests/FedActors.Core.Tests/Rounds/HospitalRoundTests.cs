@@ -33,7 +33,7 @@ public sealed class HospitalRoundTests
 
         var (outcome, sum) = await RunAsync(plan, trainer);
 
-        Assert.That(outcome, Is.EqualTo(new RoundOutcome(false, null)));
+        Assert.That(outcome, Is.EqualTo(new StepOutcome(false, null)));
         Assert.That(sum.Mean, Is.EqualTo(update).Within(1e-6));
         Assert.That(sum.Loss, Is.EqualTo(0.5));
         Assert.That((sum.TotalWeight, sum.Failed), Is.EqualTo((7, 0)));
@@ -66,7 +66,7 @@ public sealed class HospitalRoundTests
             throw cause;
         }));
 
-        Assert.That(outcome, Is.EqualTo(new RoundOutcome(true, cause)));
+        Assert.That(outcome, Is.EqualTo(new StepOutcome(true, cause)));
         Assert.That(sum.Mean, Is.All.Zero);
         Assert.That((sum.TotalWeight, sum.Failed), Is.EqualTo((Usual, 1)));
     }
@@ -81,7 +81,7 @@ public sealed class HospitalRoundTests
             return new TrainingResult(Patients: 7, Loss: 0.5);
         }));
 
-        Assert.That(outcome, Is.EqualTo(new RoundOutcome(true, null)));
+        Assert.That(outcome, Is.EqualTo(new StepOutcome(true, null)));
         Assert.That(sum.Mean, Is.All.Zero);
         Assert.That((sum.TotalWeight, sum.Failed), Is.EqualTo((Usual, 1)));
     }
@@ -144,7 +144,7 @@ public sealed class HospitalRoundTests
         Assert.That(outcome.Refusal?.Number, Is.EqualTo(refusal));
     }
 
-    private static Task<(RoundOutcome Outcome, DecodedSum Sum)> RunAsync(
+    private static Task<(StepOutcome Outcome, DecodedSum Sum)> RunAsync(
         JobPlan plan, ITrainer trainer, double[]? own = null, CancellationToken stop = default) =>
         (TestRound.Of(plan, trainer) with { Own = own ?? [] }).RunAsync(stop);
 

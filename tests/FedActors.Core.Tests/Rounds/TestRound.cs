@@ -40,7 +40,7 @@ internal static class TestRound
     }
 
     /// <returns>The outcome, and the decoded update. There is no update after a refusal.</returns>
-    public static async Task<(RoundOutcome Outcome, DecodedSum Sum)> RunAsync(
+    public static async Task<(StepOutcome Outcome, DecodedSum Sum)> RunAsync(
         this HospitalRound round, CancellationToken stop = default)
     {
         var encoded = new byte[HospitalRound.BytesOf(round.Offer.Plan, round.Code)];

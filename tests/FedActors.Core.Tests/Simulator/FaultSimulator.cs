@@ -117,7 +117,7 @@ internal sealed class FaultSimulator : IDisposable
     }
 
     /// <param name="job">Its name in the scenario.</param>
-    public Scheduling.Submit Sign(string job) =>
+    public SchedulerProtocol.Submit Sign(string job) =>
         new(SignedJob.Sign(Studies[Scenario.ChooseStudy(job)].Hash, job, Researcher, _researcher), $"{job}.conf");
 
     public void StartLeader()

@@ -141,14 +141,14 @@ internal sealed class Invariants(FaultSimulator world)
     {
         var isWritten = world.Database.Open("scheduler").Events.Any(@event => (command, @event) switch
         {
-            (Scheduling.Submit submit, SchedulerEvent.JobSubmitted e) => e.Signed.Hash == submit.Job.Hash,
-            (Scheduling.Propose propose, SchedulerEvent.StudyProposed e) => e.Study.Hash == propose.Study.Hash,
-            (Scheduling.Abort abort, SchedulerEvent.AbortAsked e) => e.Job == abort.Job,
-            (Scheduling.Pause pause, SchedulerEvent.JobPaused e) => e.Job == pause.Job,
-            (Scheduling.Resume resume, SchedulerEvent.JobResumed e) => e.Job == resume.Job,
-            (Scheduling.Suspend { Reason: null } asked, SchedulerEvent.HospitalResumed e) =>
+            (SchedulerProtocol.Submit submit, SchedulerEvent.JobSubmitted e) => e.Signed.Hash == submit.Job.Hash,
+            (SchedulerProtocol.Propose propose, SchedulerEvent.StudyProposed e) => e.Study.Hash == propose.Study.Hash,
+            (SchedulerProtocol.Abort abort, SchedulerEvent.AbortAsked e) => e.Job == abort.Job,
+            (SchedulerProtocol.Pause pause, SchedulerEvent.JobPaused e) => e.Job == pause.Job,
+            (SchedulerProtocol.Resume resume, SchedulerEvent.JobResumed e) => e.Job == resume.Job,
+            (SchedulerProtocol.Suspend { Reason: null } asked, SchedulerEvent.HospitalResumed e) =>
                 $"{e.Hospital}" == asked.Hospital,
-            (Scheduling.Suspend asked, SchedulerEvent.HospitalSuspended e) => $"{e.Hospital}" == asked.Hospital,
+            (SchedulerProtocol.Suspend asked, SchedulerEvent.HospitalSuspended e) => $"{e.Hospital}" == asked.Hospital,
             _ => false,
         });
         Require(isWritten, $"Invariant 7: {command} was acknowledged, but is not in the journal.");

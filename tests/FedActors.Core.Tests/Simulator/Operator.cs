@@ -13,7 +13,7 @@ internal sealed class Operator(FaultSimulator world)
     public void Submit(string job)
     {
         var study = world.Studies[Scenario.ChooseStudy(job)];
-        Insist(new Scheduling.Propose(study), then: () => Insist(world.Sign(job), then: () => { }));
+        Insist(new SchedulerProtocol.Propose(study), then: () => Insist(world.Sign(job), then: () => { }));
     }
 
     /// <summary>Pauses or aborts a job, or suspends a hospital. <see cref="Restore"/> undoes this.</summary>
@@ -23,10 +23,10 @@ internal sealed class Operator(FaultSimulator world)
         var job = Scenario.Qualify(name);
         var hospital = $"{world.Time.Choose(world.Scenario.Hospitals)}";
         Command(world.Time.Choose<object>(
-            new Scheduling.Pause(job, "A test."), new Scheduling.Resume(job), new Scheduling.Resume(job),
-            new Scheduling.Abort(job, "A test."), world.Sign(name),
-            new Scheduling.Suspend(hospital, "A test."), new Scheduling.Suspend(hospital, null),
-            new Scheduling.Ask(job, new JobProtocol.RecordsWanted())));
+            new SchedulerProtocol.Pause(job, "A test."), new SchedulerProtocol.Resume(job), new SchedulerProtocol.Resume(job),
+            new SchedulerProtocol.Abort(job, "A test."), world.Sign(name),
+            new SchedulerProtocol.Suspend(hospital, "A test."), new SchedulerProtocol.Suspend(hospital, null),
+            new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted())));
     }
 
     /// <summary>A data officer makes a mistake in a policy file, and corrects it a moment later.</summary>
@@ -41,9 +41,9 @@ internal sealed class Operator(FaultSimulator world)
     public void Restore()
     {
         foreach (var hospital in world.Scenario.Hospitals)
-            Command(new Scheduling.Suspend($"{hospital}", null));
+            Command(new SchedulerProtocol.Suspend($"{hospital}", null));
         foreach (var job in world.Scenario.JobsInStudies)
-            Command(new Scheduling.Resume(job.Name));
+            Command(new SchedulerProtocol.Resume(job.Name));
         foreach (var hospital in world.Hospitals.Values)
             hospital.Officer.Restore();
     }
@@ -53,7 +53,7 @@ internal sealed class Operator(FaultSimulator world)
         var isAccepted = false;
         Command(command, answer =>
         {
-            isAccepted = answer is Scheduling.Accepted;
+            isAccepted = answer is SchedulerProtocol.Accepted;
             if (isAccepted)
                 then();
         });
@@ -69,7 +69,7 @@ internal sealed class Operator(FaultSimulator world)
         var hub = world.Hub;
         hub.Root?.Post(command, new Terminal(hub, answer =>
         {
-            if (answer is Scheduling.Accepted { WasNew: true })
+            if (answer is SchedulerProtocol.Accepted { WasNew: true })
                 world.Invariants.CheckAcknowledged(command);
             then?.Invoke(answer);
         }));

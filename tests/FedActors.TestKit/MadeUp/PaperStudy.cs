@@ -49,5 +49,5 @@ public sealed class PaperStudy
         return draft.Hash;
     }
 
-    public Scheduling.Submit Sign(string job) => new(SignedJob.Sign(Signed.Hash, job, Author, _key), "job.conf");
+    public SchedulerProtocol.Submit Sign(string job) => new(SignedJob.Sign(Signed.Hash, job, Author, _key), "job.conf");
 }

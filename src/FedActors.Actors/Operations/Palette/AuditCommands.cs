@@ -50,7 +50,7 @@ internal static class AuditCommands
 
     private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancel)
     {
-        var audited = await hub.AskAsync<Scheduling.Audited>(new Scheduling.AuditWanted(job), cancel);
+        var audited = await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditWanted(job), cancel);
         var hasModel = (await hub.RecordsAsync(job, cancel)).Committed.Any(record => record.Iteration > 0);
         if (hasModel)
             await hub.ReadModelAsync(job, cancel);

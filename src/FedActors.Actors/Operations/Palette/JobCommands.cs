@@ -19,12 +19,12 @@ public static class JobCommands
     internal static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
-        var submit = new Scheduling.Submit(signed, PeerText.Safe(request.FilePath))
+        var submit = new SchedulerProtocol.Submit(signed, PeerText.Safe(request.FilePath))
         {
             WithWeights = request.WithWeights,
         };
         await hub.ReadAheadAsync((reader, view) => ReadJob(reader, view, submit), cancel);
-        var accepted = await hub.AskAsync<Scheduling.Accepted>(submit, cancel);
+        var accepted = await hub.AskAsync<SchedulerProtocol.Accepted>(submit, cancel);
         var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
         if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
@@ -38,7 +38,7 @@ public static class JobCommands
         return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
     }
 
-    private static void ReadJob(RequestReader reader, Scheduling.View view, Scheduling.Submit submit)
+    private static void ReadJob(RequestReader reader, SchedulerProtocol.View view, SchedulerProtocol.Submit submit)
     {
         if (view.Studies.FirstOrDefault(study => study.Hash == submit.Job.Study) is { } own)
             reader.Read(own, submit.Job, submit.Where);
@@ -63,7 +63,7 @@ public static class JobCommands
     internal static async Task<OperatorReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new Scheduling.Abort(job, ReasonOrDefault(request.Reason)),
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)),
             changed: $"Job '{job}' will end. If a round is open, the hub closes this round first.",
             unchanged: $"Job '{job}' has already ended or is about to end. Nothing was changed.", cancel);
     }
@@ -71,7 +71,7 @@ public static class JobCommands
     internal static async Task<OperatorReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new Scheduling.Pause(job, ReasonOrDefault(request.Reason)),
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)),
             changed: $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
             unchanged: $"Job '{job}' is already paused. Nothing was changed.", cancel);
     }
@@ -79,7 +79,7 @@ public static class JobCommands
     internal static async Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new Scheduling.Resume(job),
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job),
             changed: $"Job '{job}' is resumed.", unchanged: $"Job '{job}' is not paused. Nothing was changed.", cancel);
     }
 
@@ -102,7 +102,7 @@ public static class JobCommands
         var listing = new JobListing([.. jobs.Select(job => Describe(job, Explain(job)))]);
         return new OperatorReply(listing, jobs.IsEmpty ? "There is no job." : table);
 
-        string Explain(Scheduling.JobView job) => RoundReport.Reason(view, job, storage);
+        string Explain(SchedulerProtocol.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
     private static string DescribeMethod(JobPlan plan)
@@ -173,7 +173,7 @@ public static class JobCommands
         return new OperatorReply(listing, $"{WriteGuarantees(listing)}\n{WriteLedgers(listing)}");
     }
 
-    private static PrivacyListing.Guarantee DescribeGuarantee(Scheduling.JobView job)
+    private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job)
     {
         var plan = job.Plan!;
         return new(job.Job.Name, Word(job.Stage), Names.Of(plan.Privacy.Mode), Promise(plan), plan.SecureAggregation.Enabled);
@@ -208,7 +208,7 @@ public static class JobCommands
         return promise;
     }
 
-    internal static JobStatus Describe(Scheduling.JobView job, string reason)
+    internal static JobStatus Describe(SchedulerProtocol.JobView job, string reason)
     {
         var perRound = job.Progress?.PerRound ?? TimeSpan.Zero;
         return new JobStatus

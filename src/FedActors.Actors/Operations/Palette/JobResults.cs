@@ -14,7 +14,7 @@ public static class JobResults
 {
     // Null if the job gives no reason to doubt its result.
     internal static async Task<string?> FindWarningAsync(
-        OperatorHub hub, Scheduling.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
     {
         var result = await DescribeAsync(hub, job, records.Committed, cancel);
         return result is { Warnings.IsEmpty: false } ? string.Join('\n', result.Warnings) : null;
@@ -22,7 +22,7 @@ public static class JobResults
 
     // The stored result. An unfinished job gets a summary of its rounds of training, or null if it has none.
     internal static async Task<JobResult?> DescribeAsync(
-        OperatorHub hub, Scheduling.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
         if (!hub.Caller.MayReadResults)
             return null;
@@ -74,13 +74,13 @@ public static class JobResults
     }
 
     private static async Task<OperatorReply> ExportSignaturesAsync(
-        OperatorHub hub, Scheduling.JobView job, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.JobView job, CancellationToken cancel)
     {
         var name = job.Job.Name;
         if (job.Stage != JobStage.Done || (await hub.RecordsAsync(name, cancel)).Evidence is not { } evidence)
             return new OperatorReply(
                 new JobSignatures(name), $"Job '{name}' has no signatures. Hospitals sign when a job is done.");
-        var stored = await hub.AskAsync<BlobProtocol.Found>(new Scheduling.ResultWanted(name), cancel);
+        var stored = await hub.AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(name), cancel);
         var document = new JobSignatures(name)
         {
             Result = Encoding.UTF8.GetString(stored.Bytes.AsSpan()),
@@ -91,13 +91,13 @@ public static class JobResults
         return new OperatorReply(document, string.Join('\n', lines));
     }
 
-    private static JobResult WarnNotDone(JobResult result, Scheduling.JobView job, RoundRecord round) =>
+    private static JobResult WarnNotDone(JobResult result, SchedulerProtocol.JobView job, RoundRecord round) =>
         (result with { WeightsSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
             $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
                 + $"Stage of the job: {JobCommands.Word(job.Stage)}.");
 
     private static async Task<JobResult> DescribeForExportAsync(
-        OperatorHub hub, Scheduling.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
     {
         var name = job.Job.Name;
         return await DescribeAsync(hub, job, rounds, cancel)

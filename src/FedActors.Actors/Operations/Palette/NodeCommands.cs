@@ -61,12 +61,12 @@ internal static class NodeCommands
 
     public static Task<OperatorReply> SuspendAsync(
         OperatorHub hub, SuspendHospital request, CancellationToken cancel) =>
-        ChangeHospitalAsync(hub, new Scheduling.Suspend(request.Name, ReasonOrDefault(request.Reason)),
+        ChangeHospitalAsync(hub, new SchedulerProtocol.Suspend(request.Name, ReasonOrDefault(request.Reason)),
             changed: $"'{request.Name}' is suspended. No round will invite it.",
             unchanged: $"'{request.Name}' is already suspended. Nothing was changed.", cancel);
 
     public static Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeHospital request, CancellationToken cancel) =>
-        ChangeHospitalAsync(hub, new Scheduling.Suspend(request.Name, null),
+        ChangeHospitalAsync(hub, new SchedulerProtocol.Suspend(request.Name, null),
             changed: $"'{request.Name}' is resumed. The next round can invite it.",
             unchanged: $"'{request.Name}' is not suspended. Nothing was changed.", cancel);
 
@@ -83,10 +83,10 @@ internal static class NodeCommands
         return Task.FromResult(new OperatorReply(new NodeListing([.. documents]), text));
     }
 
-    private static HospitalStatus Describe(Scheduling.HospitalView one) =>
+    private static HospitalStatus Describe(SchedulerProtocol.HospitalView one) =>
         new($"{one.Hospital}", one.IsAttached, one.Suspended, one.LastHeard, one.Version);
 
-    private static string State(Scheduling.HospitalView one)
+    private static string State(SchedulerProtocol.HospitalView one)
     {
         if (one.Suspended is not null)
             return "suspended";

@@ -64,7 +64,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
-    public async Task<Scheduling.View> ViewAsync(CancellationToken cancel)
+    public async Task<SchedulerProtocol.View> ViewAsync(CancellationToken cancel)
     {
         try
         {
@@ -78,9 +78,9 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
     /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
-    public async Task<Scheduling.View> CurrentViewAsync(CancellationToken cancel)
+    public async Task<SchedulerProtocol.View> CurrentViewAsync(CancellationToken cancel)
     {
-        var view = await AskAsync<Scheduling.View>(new Scheduling.ViewWanted(), cancel);
+        var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
         _last.View = view;
         return Restrict(view);
     }
@@ -90,20 +90,20 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <param name="name">STUDY.JOB, or only the name in the job's file.</param>
     /// <exception cref="FaultException">FA-7093: there is no such job. FA-8121: the job is older than the researcher's
     /// key, and the officers have not approved the key.</exception>
-    public async Task<Scheduling.JobView> JobAsync(string? name, CancellationToken cancel)
+    public async Task<SchedulerProtocol.JobView> JobAsync(string? name, CancellationToken cancel)
     {
         var job = ChooseJob((await ViewAsync(cancel)).Jobs, name);
         if (!Caller.MayReadResults || job.Job.CheckReader(Caller.Key) is null)
             return job;
         // The hub hears of an approval only when it asks the hospitals.
-        await AskAsync<Scheduling.Studies>(new Scheduling.StudiesWanted(), cancel);
+        await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
         job = ChooseJob((await ViewAsync(cancel)).Jobs, job.Job.Name);
         return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(ExitCode.Refused, closed) : job;
     }
 
     /// <summary>Reads a new study or job before the scheduler gets it, so that the scheduler never waits for a long
     /// text. The scheduler reports the faults.</summary>
-    public async Task ReadAheadAsync(Action<RequestReader, Scheduling.View> read, CancellationToken cancel)
+    public async Task ReadAheadAsync(Action<RequestReader, SchedulerProtocol.View> read, CancellationToken cancel)
     {
         var view = await CurrentViewAsync(cancel);
         if (view.Reader is not { } reader)
@@ -122,7 +122,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <param name="job">The name of a job that <see cref="JobAsync"/> has found.</param>
     public async Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel)
     {
-        var question = new Scheduling.Ask(job, new JobProtocol.RecordsWanted());
+        var question = new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted());
         var records = await AskAsync<JobProtocol.JobRecords>(question, cancel);
         if (Caller.MayReadResults)
             return records;
@@ -132,16 +132,16 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <summary>The stored result; null unless the job is done.</summary>
-    public async Task<JobResult?> ResultAsync(Scheduling.JobView job, CancellationToken cancel)
+    public async Task<JobResult?> ResultAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
     {
         if (job.Stage != JobStage.Done)
             return null;
-        var found = await AskAsync<BlobProtocol.Found>(new Scheduling.ResultWanted(job.Job.Name), cancel);
+        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(job.Job.Name), cancel);
         return JobResult.Parse(found.Bytes.AsSpan());
     }
 
     /// <summary>The job's newest model. If the job is done, this is its final model.</summary>
-    public async Task<GlobalModel> ModelAsync(Scheduling.JobView job, CancellationToken cancel)
+    public async Task<GlobalModel> ModelAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
     {
         var found = await ReadModelAsync(job.Job.Name, cancel);
         var layout = job.Job.Prepare(job.Plan!).Model.Layout;
@@ -150,7 +150,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
     public Task<BlobProtocol.Found> ReadModelAsync(string job, CancellationToken cancel) =>
-        AskAsync<BlobProtocol.Found>(new Scheduling.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
+        AskAsync<BlobProtocol.Found>(new SchedulerProtocol.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
 
     /// <summary>Stores the weights that a submitted job waits for. They pass through a file, not through memory.
     /// </summary>
@@ -171,17 +171,17 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 throw RefuseWeights("The weights do not have the SHA-256 that the job names.");
             file.Position = 0;
             // The store reads the file, so the file must stay open even if the sender leaves.
-            var keep = new Scheduling.KeepStart(job.Name, file);
+            var keep = new SchedulerProtocol.KeepStart(job.Name, file);
             await AskAsync<BlobProtocol.Stored>(keep, ModelPatience, CancellationToken.None);
-            await AskAsync<Scheduling.Accepted>(new Scheduling.StartKept(job.Name), CancellationToken.None);
+            await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(job.Name), CancellationToken.None);
         }, cancel);
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
-    public async Task<JobProtocol.RoundStatus?> RoundAsync(Scheduling.JobView job, CancellationToken cancel)
+    public async Task<JobProtocol.RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
     {
         if (job.Stage != JobStage.Running)
             return null;
-        var question = new Scheduling.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
+        var question = new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
         return await AskAsync<JobProtocol.IJobMessage>(question, cancel) as JobProtocol.RoundStatus;
     }
 
@@ -206,7 +206,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         }
     }
 
-    private static Scheduling.JobView ChooseJob(ImmutableArray<Scheduling.JobView> jobs, string? name)
+    private static SchedulerProtocol.JobView ChooseJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string? name)
     {
         var found = name is not null
             ? FindJob(jobs, name)
@@ -218,7 +218,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
     }
 
-    private static Scheduling.JobView? FindJob(ImmutableArray<Scheduling.JobView> jobs, string name)
+    private static SchedulerProtocol.JobView? FindJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string name)
     {
         if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
             return named;
@@ -229,7 +229,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     // Every command finds its jobs in this view. So none can reach a job of another person's study.
-    private Scheduling.View Restrict(Scheduling.View view)
+    private SchedulerProtocol.View Restrict(SchedulerProtocol.View view)
     {
         var studies = view.Studies.RemoveAll(study => !Caller.MaySee(study));
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
@@ -262,7 +262,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 "", "Restore the hub's database from a backup.")),
             BlobProtocol.Failed failed => throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
                 $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
-            Scheduling.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
+            SchedulerProtocol.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
         };
@@ -285,7 +285,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // Two commands may write these values at the same time. Either value is correct.
     private sealed class LastContact
     {
-        public Scheduling.View? View { get; set; }
+        public SchedulerProtocol.View? View { get; set; }
 
         public bool IsSilent { get; set; }
     }

@@ -24,7 +24,7 @@ public abstract record OperatorRequest
 
     /// <param name="Signed">A <see cref="Core.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
     /// <param name="FilePath">The path of the job's file, for error messages.</param>
-    /// <param name="WithWeights">As <see cref="Core.Hub.Scheduling.Submit.WithWeights"/>.</param>
+    /// <param name="WithWeights">As <see cref="SchedulerProtocol.Submit.WithWeights"/>.</param>
     public sealed record SubmitJob(
         string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file",
         [property: JsonPropertyName("with-weights")] bool WithWeights = false)

@@ -13,15 +13,15 @@ internal static class Replies
     public static async Task<OperatorReply> ChangeJobAsync(
         OperatorHub hub, object change, string changed, string unchanged, CancellationToken cancel)
     {
-        var (job, wasNew) = await hub.AskAsync<Scheduling.Accepted>(change, cancel);
+        var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(change, cancel);
         return new OperatorReply(new JobChanged(job, wasNew), wasNew ? changed : unchanged);
     }
 
     /// <summary>As <see cref="ChangeJobAsync"/>, for a hospital.</summary>
     public static async Task<OperatorReply> ChangeHospitalAsync(
-        OperatorHub hub, Scheduling.Suspend change, string changed, string unchanged, CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.Suspend change, string changed, string unchanged, CancellationToken cancel)
     {
-        var (hospital, wasNew) = await hub.AskAsync<Scheduling.Accepted>(change, cancel);
+        var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(change, cancel);
         return new OperatorReply(new HospitalChanged(hospital, wasNew), wasNew ? changed : unchanged);
     }
 

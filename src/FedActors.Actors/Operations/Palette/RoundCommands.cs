@@ -25,7 +25,7 @@ internal static class RoundCommands
 
     // The first line of an answer, if the hub has chosen one of several jobs. Else empty.
     public static async Task<string> DescribeChoiceAsync(
-        OperatorHub hub, string? asked, Scheduling.JobView chosen, CancellationToken cancel)
+        OperatorHub hub, string? asked, SchedulerProtocol.JobView chosen, CancellationToken cancel)
     {
         var count = asked is null ? (await hub.ViewAsync(cancel)).Jobs.Length : 1;
         if (count <= 1)
@@ -84,7 +84,7 @@ internal static class RoundCommands
     }
 
     private static async IAsyncEnumerable<OperatorReply> FollowAsync(
-        OperatorHub hub, Scheduling.JobView job, [EnumeratorCancellation] CancellationToken cancel)
+        OperatorHub hub, SchedulerProtocol.JobView job, [EnumeratorCancellation] CancellationToken cancel)
     {
         var committed = 0;
         var failures = 0;

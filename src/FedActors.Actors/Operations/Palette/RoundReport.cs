@@ -41,7 +41,7 @@ public static class RoundReport
 
     /// <summary>The job's open round, or the reason why the job waits.</summary>
     public static OperatorReply Now(
-        Scheduling.View view, Scheduling.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
+        SchedulerProtocol.View view, SchedulerProtocol.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
         open is not null
             ? new(Document(open),
                 $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Describe(open.Phase)}"
@@ -50,7 +50,7 @@ public static class RoundReport
             : Blocked(view, job, storage);
 
     /// <summary>The reason why a job waits.</summary>
-    public static OperatorReply Blocked(Scheduling.View view, Scheduling.JobView job, Fault? storage)
+    public static OperatorReply Blocked(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         var reason = Waiting(view, job, storage);
         return new(new JobWaiting(job.Job.Name, Waiting: true, reason), reason);
@@ -59,7 +59,7 @@ public static class RoundReport
     /// <param name="isLast">Show only the last failed attempt.</param>
     /// <param name="warning">What is wrong with the whole job; null if nothing is.</param>
     public static OperatorReply Explain(
-        Scheduling.View view, Scheduling.JobView job, int round, JobProtocol.JobRecords records,
+        SchedulerProtocol.View view, SchedulerProtocol.JobView job, int round, JobProtocol.JobRecords records,
         JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast, string? warning = null)
     {
         List<string> lines = warning is null ? [] : [warning];
@@ -242,7 +242,7 @@ public static class RoundReport
                 .SequenceEqual(other.Dropped.Select(drop => (drop.Hospital, drop.Reason)));
     }
 
-    private static IEnumerable<string> Out(Dropout drop, Scheduling.View view)
+    private static IEnumerable<string> Out(Dropout drop, SchedulerProtocol.View view)
     {
         var (what, fix) = RoundWords.Describe(drop.Reason);
         if (drop.Reason == DropReason.Silent)
@@ -263,7 +263,7 @@ public static class RoundReport
 
     /// <summary>Why a job waits or how it ended. Empty while the job trains without problems.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Reason(Scheduling.View view, Scheduling.JobView job, Fault? storage)
+    public static string Reason(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         if (job.Stage.IsOver())
             return job.Job.Reason;
@@ -273,7 +273,7 @@ public static class RoundReport
     }
 
     // An open round waits for a lost hospital until its deadline.
-    private static string NameAbsent(Scheduling.View view)
+    private static string NameAbsent(SchedulerProtocol.View view)
     {
         var away = view.Hospitals.Where(one => one is { IsAttached: false, Suspended: null }).ToList();
         return away.Count == 0 ? "" : $"Not connected: {string.Join(", ", away.Select(one => one.Hospital))}";
@@ -281,7 +281,7 @@ public static class RoundReport
 
     /// <summary>Why a job does not train now, and what to do.</summary>
     /// <param name="storage">The fault of the hub's database, or null.</param>
-    public static string Waiting(Scheduling.View view, Scheduling.JobView job, Fault? storage)
+    public static string Waiting(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         var name = job.Job.Name;
         // The caller may have asked for the job before it began, and for the view afterwards.
@@ -298,7 +298,7 @@ public static class RoundReport
     }
 
     // Null if the hospitals that the job needs are attached.
-    private static string? LackOfHospitals(Scheduling.View view, Scheduling.JobView job)
+    private static string? LackOfHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
         var (attached, cohort) = (view.Hospitals.Length - away.Length, job.Plan?.Cohort);
@@ -317,7 +317,7 @@ public static class RoundReport
     /// The job's committed rounds, the time spent on the open round, and the usual time per round. Empty if that is
     /// unknown.
     /// </summary>
-    public static string Progress(Scheduling.JobView job, DateTimeOffset now)
+    public static string Progress(SchedulerProtocol.JobView job, DateTimeOffset now)
     {
         if (job is not { Progress: { } progress, Plan: { IsSum: false } plan })
             return "";
@@ -338,7 +338,7 @@ public static class RoundReport
         _ => $"{(long)time.TotalHours} h",
     };
 
-    private static string State(Scheduling.View view, HospitalId hospital, DateTimeOffset now) =>
+    private static string State(SchedulerProtocol.View view, HospitalId hospital, DateTimeOffset now) =>
         view.Hospitals.FirstOrDefault(one => one.Hospital == hospital) is { } known
             ? known.IsAttached
                 ? $"which is attached, last heard {Ago(known.LastHeard, now)}"

@@ -22,7 +22,7 @@ internal static class StudyCommands
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
         await hub.ReadAheadAsync((reader, _) => reader.Check(study), cancel);
-        var (name, wasNew) = await hub.AskAsync<Scheduling.Accepted>(new Scheduling.Propose(study), cancel);
+        var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study), cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
         var details = (StudyDetails)shown.Document with { New = wasNew };
         var news = wasNew ? "is proposed" : "was already proposed. Nothing was changed";
@@ -100,7 +100,7 @@ internal static class StudyCommands
     public static async Task<OperatorReply> ListDatasetsAsync(
         OperatorHub hub, ListDatasets request, CancellationToken cancel)
     {
-        var catalogue = await hub.AskAsync<Scheduling.Datasets>(new Scheduling.DatasetsWanted(), cancel);
+        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
         var names = catalogue.Lists.SelectMany(list => list.Datasets).Select(dataset => dataset.Name).Distinct();
         var versions = names.Order(StringComparer.Ordinal).SelectMany(name => ListVersions(catalogue, name)).ToList();
         var rows = versions.Select(version => (string[])
@@ -124,7 +124,7 @@ internal static class StudyCommands
     public static async Task<OperatorReply> ShowDatasetAsync(
         OperatorHub hub, ShowDataset request, CancellationToken cancel)
     {
-        var catalogue = await hub.AskAsync<Scheduling.Datasets>(new Scheduling.DatasetsWanted(), cancel);
+        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
         if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
             throw new FaultException(new Fault(FaultNumber.DatasetUnavailable,
                 $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
@@ -139,14 +139,14 @@ internal static class StudyCommands
             string.Join('\n', lines.Prepend($"Dataset {request.Name} at {string.Join(", ", usual.Hospitals)}")));
     }
 
-    private static async Task<ImmutableArray<Scheduling.StudyView>> AskStudiesAsync(
+    private static async Task<ImmutableArray<SchedulerProtocol.StudyView>> AskStudiesAsync(
         OperatorHub hub, CancellationToken cancel)
     {
-        var studies = await hub.AskAsync<Scheduling.Studies>(new Scheduling.StudiesWanted(), cancel);
+        var studies = await hub.AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
         return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
     }
 
-    private static StudyStatus Describe(Scheduling.StudyView view)
+    private static StudyStatus Describe(SchedulerProtocol.StudyView view)
     {
         var plan = view.Study.Plan;
         var answers = plan.Hospitals.Select(hospital => new StudyStatus.Approval(
@@ -165,10 +165,10 @@ internal static class StudyCommands
         };
     }
 
-    private static string NameAnswer(Scheduling.StudyView view, HospitalId hospital) =>
+    private static string NameAnswer(SchedulerProtocol.StudyView view, HospitalId hospital) =>
         view.Answers.TryGetValue(hospital, out var answer) ? EnumText.Of(answer.Verdict) : NotHeard;
 
-    private static string ExplainAnswer(Scheduling.StudyView view, HospitalId hospital)
+    private static string ExplainAnswer(SchedulerProtocol.StudyView view, HospitalId hospital)
     {
         var reason = view.Answers.GetValueOrDefault(hospital)?.Reason;
         if (!view.Away.Contains(hospital))
@@ -178,14 +178,14 @@ internal static class StudyCommands
         return $"{reason} It is away or suspended, so this may be old.".Trim();
     }
 
-    private static string Summarise(Scheduling.StudyView view)
+    private static string Summarise(SchedulerProtocol.StudyView view)
     {
         var groups = view.Study.Plan.Hospitals.GroupBy(hospital => NameAnswer(view, hospital));
         return string.Join("; ", groups.Select(group => $"{group.Key}: {string.Join(", ", group)}"));
     }
 
     // The version that most hospitals have comes first. Labels may differ within a version.
-    private static List<DatasetVersion> ListVersions(Scheduling.Datasets catalogue, string name)
+    private static List<DatasetVersion> ListVersions(SchedulerProtocol.Datasets catalogue, string name)
     {
         var offers =
             from list in catalogue.Lists

@@ -12,7 +12,7 @@ namespace FedActors.Hub.Scheduling;
 
 /// <summary>The commands and questions that the <see cref="SchedulerMachine"/> takes, and its answers. They stay within
 /// the process of the leading node.</summary>
-public static class Scheduling
+public static class SchedulerProtocol
 {
     /// <summary>A message about a job that the hub must know. Otherwise the answer is <see cref="Refused"/>.</summary>
     public interface IJobCommand
