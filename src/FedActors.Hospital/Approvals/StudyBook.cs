@@ -40,7 +40,7 @@ public sealed record StudyBook
     public StudyEntry GetStudy(JobEntry job) => FindStudy(job.Signed.Study)!;
 
     /// <summary>FA-8404 if nobody has reconciled the ledger since a restore; else null.</summary>
-    /// <param name="reconciledAt">As <see cref="Privacy.PrivacyLedger.ReconciledAt"/>; -1 without a ledger.</param>
+    /// <param name="reconciledAt">As <see cref="PrivacyLedger.ReconciledAt"/>; -1 without a ledger.</param>
     public Fault? FindUnreconciled(long reconciledAt)
     {
         if (Restore?.LedgerRecord is not { } record || reconciledAt > record)

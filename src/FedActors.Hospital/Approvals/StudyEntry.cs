@@ -68,7 +68,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
     }
 
     /// <summary>The snapshots that no job may use any more.</summary>
-    /// <param name="confirmed">See <see cref="Hospital.ClockRecord.FindConfirmedTime"/>.</param>
+    /// <param name="confirmed">See <see cref="Agent.ClockRecord.FindConfirmedTime"/>.</param>
     public ImmutableHashSet<Digest> ListUnusedSnapshots(DateTimeOffset confirmed) =>
         FindVerdict(confirmed) == Verdict.Approved ? Snapshots.Remove(Approval!.Snapshot) : Snapshots;
 }

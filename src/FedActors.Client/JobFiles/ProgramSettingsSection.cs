@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Reads <c>job.model.settings</c>.</summary>
+internal static class ProgramSettingsSection
+{
+    private static readonly string NameRule =
+        $"begins with a letter, and has at most {ProgramSetting.Longest} letters, digits, '-', '_' or '.'.";
+
+    /// <param name="reader">The section. Receives the faults.</param>
+    /// <returns>The entries of <see cref="ModelPlan.Settings"/>.</returns>
+    public static ImmutableArray<string> Read(HoconReader reader)
+    {
+        if (reader.Keys.Count > ProgramSetting.MostSettings)
+        {
+            reader.Report(FaultNumber.ValueOutOfRange, $"There are {reader.Keys.Count} settings.", "",
+                $"Give at most {ProgramSetting.MostSettings}.");
+            return [];
+        }
+        return [.. reader.Keys.Select(key => $"{ReadSetting(reader, key)}")];
+    }
+
+    private static ProgramSetting ReadSetting(HoconReader reader, string key)
+    {
+        var setting = new ProgramSetting(key, reader.Text(key, ""));
+        if (!setting.HasValidKey)
+            reader.Report(FaultNumber.ValueOutOfRange, "The key is not a short name.", key, $"A key {NameRule}");
+        else if (!setting.HasValidValue && !reader.IsFaulty(key))
+            reader.Report(FaultNumber.WrongType, "The value is not a number, a boolean or a short name.", key,
+                $"Write for example 0.005, 16, true or adam. A name {NameRule}");
+        return setting;
+    }
+}

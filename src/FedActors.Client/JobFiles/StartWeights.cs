@@ -1,0 +1,35 @@
+using System.Collections.Immutable;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>The weights from which a job of a hospital's own program starts.</summary>
+/// <param name="Tensors">As <see cref="ModelPlan.Tensors"/>.</param>
+/// <param name="Model">All weights, in the order of the tensors.</param>
+public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Model)
+{
+    /// <param name="path">A file in the format safetensors, which the program writes if it runs alone.</param>
+    /// <exception cref="FaultException">The file is missing, or is not of this format.</exception>
+    public static StartWeights Read(string path)
+    {
+        try
+        {
+            using var file = File.OpenRead(path);
+            var (layout, numbers) = Safetensors.ReadStart(file);
+            var model = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
+            return new StartWeights(layout.Lines, model);
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        {
+            var (number, what) = e is FormatException
+                ? (FaultNumber.WrongType, $"The start weights cannot be used. {e.Message}")
+                : (FaultNumber.DataFileMissing, $"The start weights cannot be read: {path}.");
+            throw new FaultException(new Fault(number, what, path,
+                "Run the training program once on its own, for example 'python3 train.py'. "
+                + "It writes start.safetensors."));
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using Akka.Actor;
+using FedActors.Actors.Storage;
+using FedActors.Core.Approvals;
+using FedActors.Core.Hospital;
+using FedActors.Core.Machines;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>
+/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a TrainingWorker for each job, one
+/// MaskingWorker, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
+/// </summary>
+public sealed class HospitalAgent : JournalingActor
+{
+    private readonly HospitalSite _site;
+    private SitePrivacy? _privacy;                                              // the rules that the machine has
+    private StudyBook? _book;                                                   // the book that the machine has
+
+    /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
+    /// snapshots.</param>
+    public HospitalAgent(HospitalSite site, ModelCaches models, string journalPlugin)
+        : base(new HospitalMachine(site, models), site.Privacy?.Clock ?? TimeProvider.System, hub: null)
+    {
+        _site = site;
+        JournalPluginId = journalPlugin;
+        SnapshotPluginId = journalPlugin.Length == 0 ? DatabaseSnapshots.FindPlugin(Context.System) : "";
+    }
+
+    public override string PersistenceId => $"hospital-{_site.Hospital.FileName}";
+
+    public static Props Props(HospitalSite site, ModelCaches models, string journalPlugin = "") =>
+        Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);
+
+    // The data officer writes files, so a decision also counts if the node is stopped.
+    // The agent looks before every message.
+    protected override object AddNews(object input)
+    {
+        if (_site.Studies?.Book.Read() is { } book && !ReferenceEquals(book, _book))
+            input = new HospitalMachine.BookChanged(_book = book, input);
+        if (_site.ReadPrivacy?.Invoke() is not { } privacy || ReferenceEquals(privacy, _privacy))
+            return input;
+        _privacy = privacy;
+        return new HospitalMachine.PolicyChanged(privacy, input);
+    }
+
+    protected override void CarryOut(Effect effect)
+    {
+        switch (effect)
+        {
+            case HospitalMachine.StartTrainer start:
+                Host.Start(start.Child, TrainingWorker.Props(_site));
+                break;
+            case HospitalMachine.StartMasker start:
+                Host.Start(start.Child, MaskingWorker.Props());
+                break;
+            case HospitalMachine.StartInbox start:
+                Host.Start(start.Child, StudyWorker.Props(_site));
+                break;
+            case HospitalMachine.UploadMasked upload:
+                foreach (var chunk in HospitalMachine.ReadMasked(upload, _site))
+                    Host.Find(upload.To).Tell(chunk);
+                break;
+            case HospitalMachine.DeleteMasked delete:
+                _site.Security?.Spool.Remove(delete.Session);
+                break;
+            default:
+                base.CarryOut(effect);
+                break;
+        }
+    }
+}

@@ -1,0 +1,25 @@
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Core.Hospital;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>Runs a hospital's <see cref="StudyInbox"/> on a thread of its own, because it waits for the disk. If it
+/// fails, the hub asks again. Parent: HospitalAgent. Children: none.</summary>
+public sealed class StudyWorker : ReceiveActor
+{
+    public StudyWorker(HospitalSite site)
+    {
+        var log = Context.GetLogger();
+        var inbox = new StudyInbox(site, line => MachineHost.Write(log, line));
+        Receive<StudyProtocol.IQuestion>(question =>
+        {
+            if (inbox.Receive(question) is { } answer)
+                Sender.Tell(answer);
+        });
+    }
+
+    public static Props Props(HospitalSite site) =>
+        Akka.Actor.Props.Create<StudyWorker>(site).WithDispatcher("fedactors.storage-dispatcher");
+}

@@ -1,0 +1,90 @@
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>
+/// Runs the <see cref="JobTrainer"/> of one job on a thread of its own. So a long round delays no other job. Parent:
+/// HospitalAgent. Children: none.
+/// </summary>
+public sealed class TrainingWorker : ReceiveActor
+{
+    private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly JobTrainer _trainer;
+
+    public TrainingWorker(HospitalSite site)
+    {
+        _trainer = new JobTrainer(site, line => MachineHost.Write(_log, line))
+        {
+            IsVerbose = _log.IsInfoEnabled,
+            Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
+        };
+        Receive<JobTrainer.Train>(task => Answer(_trainer.RunAsync(task)));
+        Receive<JobTrainer.Close>(_ => Context.Stop(Self));
+    }
+
+    public static Props Props(HospitalSite site) =>
+        Akka.Actor.Props.Create<TrainingWorker>(site).WithDispatcher("fedactors.training-dispatcher");
+
+    // Reply, or the agent waits forever.
+    protected override void PreRestart(Exception reason, object message)
+    {
+        if (message is JobTrainer.Train { Offer: var offer })
+            Sender.Tell(new JobTrainer.Failed(offer, UnexpectedError.Locate(reason)));
+        base.PreRestart(reason, message);
+    }
+
+    // A node that shuts down leaves its jobs open: a program's finished task serves the next start.
+    protected override void PostStop()
+    {
+        if (CoordinatedShutdown.Get(Context.System).ShutdownReason is null)
+            _ = CloseAsync();
+    }
+
+    private async Task CloseAsync()
+    {
+        try
+        {
+            await _trainer.CloseAsync();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.Warning("The files of an ended job cannot be deleted: {Reason}", e.Message);
+        }
+    }
+
+    // A trainer in this process has finished when the call returns, so reply at once. A trainer in another process is
+    // still working. Await its result without blocking a thread.
+    private void Answer(ValueTask<JobTrainer.Result> work)
+    {
+        if (work.IsCompletedSuccessfully)
+            Sender.Tell(work.Result);
+        else
+            RunTask(async () => Sender.Tell(await work));
+    }
+
+    /// <summary>Tells the hospital's own log how far a long training is.</summary>
+    private sealed class ProgressLog(ILoggingAdapter log, HospitalId hospital, RoundId id) : IProgress<StepProgress>
+    {
+        private readonly long _start = Environment.TickCount64;
+        private long _next = Environment.TickCount64 + (long)ProgressEvery.TotalMilliseconds;
+
+        public void Report(StepProgress value)
+        {
+            var now = Environment.TickCount64;
+            if (now < _next || value.Done == 0)
+                return;
+            _next = now + (long)ProgressEvery.TotalMilliseconds;
+            var left = TimeSpan.FromMilliseconds((double)(now - _start) / value.Done * (value.Total - value.Done));
+            log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {TimeLeft} are left",
+                hospital, id, value.Done, value.Total, $"{left:hh\\:mm\\:ss}");
+        }
+    }
+}

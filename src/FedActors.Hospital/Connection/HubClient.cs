@@ -1,0 +1,346 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Security;
+using System.Runtime.Serialization;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hospital.Connection;
+
+/// <summary>
+/// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If
+/// the hub has several nodes, the client finds the one that leads. Thread-safe.
+/// </summary>
+public sealed class HubClient : IHubClient
+{
+    private const int PieceBytes = 1 << 18;
+
+    // From one piece of a file to the next.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
+    private readonly ImmutableArray<HostPort> _hubs;
+    private readonly Func<HttpClient> _open;
+    private readonly Lock _gate = new();
+    private readonly Admission _admission;
+    private readonly HubProxy _proxy;
+    private (HttpClient Client, SitePublicKey HubKey) _http;
+    private volatile HostPort _hub;
+    private volatile Fault? _stranger;
+
+    /// <param name="hubs">The hub's nodes, in the order in which they are tried.</param>
+    /// <exception cref="FaultException">FA-7136: the proxy's password cannot be read.</exception>
+    public HubClient(MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock)
+    {
+        (_hubs, _hub, _proxy) = (hubs, hubs[0], new HubProxy(proxy));
+        var own = new OwnCertificate(identity);
+        _admission = new Admission(identity, member => member.Role == Role.Hub, clock);
+        _open = () => new HttpClient(new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            AutomaticDecompression = DecompressionMethods.None,
+            ConnectTimeout = Patience,
+            Expect100ContinueTimeout = Patience,
+            // A renewed certificate counts for new connections.
+            PooledConnectionLifetime = HospitalPort.ConnectionLifetime,
+            Proxy = _proxy,
+            SslOptions = new SslClientAuthenticationOptions
+            {
+                AllowTlsResume = false,
+                CertificateChainPolicy = Certificates.PolicyOf(identity.Members.Root),
+                LocalCertificateSelectionCallback = (_, _, _, _, _) => own.Newest.TargetCertificate,
+                RemoteCertificateValidationCallback = (_, shown, _, _) => IsHub(shown as X509Certificate2),
+            },
+        })
+        { Timeout = Timeout.InfiniteTimeSpan };
+        _http = (_open(), identity.Roster.Coordinator);
+    }
+
+    // TLS checks the hub's key only when a connection begins. So all connections end when the hub gets another key.
+    private HttpClient Http
+    {
+        get
+        {
+            lock (_gate)
+            {
+                if (_admission.Identity.Roster.Coordinator is var key && !key.Equals(_http.HubKey))
+                {
+                    _http.Client.Dispose();
+                    _http = (_open(), key);
+                }
+                return _http.Client;
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+            _http.Client.Dispose();
+    }
+
+    public async Task<IWireMessage> AskAsync(
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    {
+        var answer = await ExchangeAsync(question, patience, stop);
+        if (answer is SessionProtocol.NotLeading other
+            && _hubs.FirstOrDefault(hub => $"{hub}" == other.Leader) is { } leader)
+        {
+            _hub = leader;
+            answer = await ExchangeAsync(question, patience, stop);
+        }
+        return answer is SessionProtocol.NotLeading ? throw NotLeading(_hub) : answer;
+    }
+
+    public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async () =>
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        patience.CancelAfter(Patience);
+        using var request = RequestTo(HttpMethod.Get, $"files/{file.Name}");
+        request.Headers.Range = new RangeHeaderValue(file.Received, null);
+        using var response = await SendAsync(request, patience.Token);
+        var total = response.Content.Headers.ContentRange?.Length
+            ?? throw Unreadable("The hub does not say how long the file is.");
+        await using var body = await response.Content.ReadAsStreamAsync(patience.Token);
+        await file.ReadAsync(body, total, () => patience.CancelAfter(Patience), patience.Token);
+    }, stop);
+
+    public Task SendAsync(
+        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationToken stop)
+    {
+        var next = from;
+        return RepeatAsync(() => next, async () =>
+        {
+            while (true)
+            {
+                using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                patience.CancelAfter(Patience);
+                using var request = RequestTo(HttpMethod.Put, $"files/{name}?from={next}");
+                request.Content = new Pieces(next, total, pieceAt, patience);
+                // After an interruption, only the hub knows where to continue. Ask before sending anything.
+                request.Headers.ExpectContinue = total - next > PieceBytes;
+                using var response = await SendAsync(request, patience.Token);
+                if (response.StatusCode != HttpStatusCode.Conflict)
+                    return;
+                next = response.Headers.TryGetValues(HospitalPort.NextByteHeader, out var due)
+                    && long.TryParse(due.Single(), out var byHub) && byHub >= 0 && byHub <= total
+                        ? byHub
+                        : throw Unreadable("The hub does not say which byte it expects.");
+            }
+        }, stop);
+    }
+
+    // Tries again until the transfer is complete, or until the hub refuses it.
+    private async Task RepeatAsync(Func<long> done, Func<Task> transfer, CancellationToken stop)
+    {
+        for (var (pause, last) = (Pause, -1L); ; pause = Min(2 * pause, LongestPause))
+        {
+            try
+            {
+                await transfer();
+                return;
+            }
+            catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { IsFinal: false })
+            {
+                if (done() > last)
+                    (pause, last) = (Pause, done());
+            }
+            await Task.Delay(pause, stop);
+        }
+    }
+
+    private async Task<IWireMessage> ExchangeAsync(
+        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop, bool isRepeated = false)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(patience);
+        var hub = _hub;
+        try
+        {
+            using var request = RequestTo(HttpMethod.Post, "messages");
+            request.Headers.Add(HospitalPort.KindHeader, WireSerializer.ManifestOf(question));
+            request.Content = new ByteArrayContent(WireSerializer.Write(question));
+            using var response = await SendAsync(request, limit.Token);
+            var kind = response.Headers.TryGetValues(HospitalPort.KindHeader, out var kinds) ? kinds.Single() : "";
+            return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(limit.Token));
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)
+        {
+            if (trouble.Fault.Number == FaultNumber.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
+                return await ExchangeAsync(question, patience, stop, isRepeated: true);
+            TryNextHub(hub);
+            throw trouble;
+        }
+    }
+
+    private HttpRequestMessage RequestTo(HttpMethod method, string path) =>
+        new(method, $"https://{_hub}/v1/{path}") { Version = HttpVersion.Version11 };
+
+    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken stop)
+    {
+        var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
+        if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.Conflict)
+            return response;
+        using var _ = response;
+        throw response.StatusCode switch
+        {
+            HttpStatusCode.Forbidden => new HubException(new Fault(FaultNumber.HospitalNotAdmitted,
+                "The hub does not accept this hospital's certificate any more.", $"{_hub}",
+                "Ask the federation's office whether it has revoked this hospital."), isFinal: true),
+            HttpStatusCode.MisdirectedRequest => NotLeading(_hub),
+            HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
+                new HubException(new Fault(FaultNumber.FileNotOffered,
+                "The hub does not offer or expect this file.", $"{_hub}",
+                "Ignore this error if it happens once. The round may be over."), isFinal: true),
+            HttpStatusCode.InternalServerError => new HubException(new Fault(FaultNumber.EndpointFailed,
+                "An unexpected error occurred at the hub (HTTP status 500).", $"{_hub}",
+                "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
+            var status => Unreadable($"The answer has the status {(int)status}."),
+        };
+    }
+
+    private HubException NotLeading(HostPort node)
+    {
+        TryNextHub(node);
+        return new HubException(new Fault(FaultNumber.HubNotReady, "This node does not lead the hub.", $"{node}",
+            "Wait. The hospital asks the hub's other nodes. If this does not end, ask the hub's operator."));
+    }
+
+    private void TryNextHub(HostPort failed)
+    {
+        if (_hub == failed)
+            _hub = _hubs[(_hubs.IndexOf(failed) + 1) % _hubs.Length];
+    }
+
+    private bool IsHub(X509Certificate2? shown)
+    {
+        var isHub = _admission.RefusalOf(shown) is null;
+        _stranger = isHub ? null : StrangerWith(shown);
+        return isHub;
+    }
+
+    private Fault StrangerWith(X509Certificate2? shown)
+    {
+        var root = _admission.Identity.Members.Root;
+        var now = _admission.Clock.GetUtcNow();
+        // Another federation can have the same name.
+        if (shown?.Issuer == root.Subject && Certificates.FaultOf(shown, root, Certificates.ServerUsage, now, "")
+            is var fault and not { Number: FaultNumber.CertificateUntrusted })
+            return new Fault(FaultNumber.HubNotGenuine,
+                $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
+                $"{_hub}", fault?.Number == FaultNumber.CertificateOutOfDate
+                    ? "Check this machine's clock. If it is right, tell the hub's operator that the certificate "
+                        + "has expired."
+                    : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
+        return new Fault(FaultNumber.HubNotGenuine,
+            $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
+            "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
+                + "The connection needs certificates on both sides, so it cannot pass such a device.");
+    }
+
+    // Only host and port, because the system's address can hold a password. Null if there is no proxy.
+    private string? ProxyTo(HostPort hub) => AddressOfProxyTo(hub)?.Authority;
+
+    private Uri? AddressOfProxyTo(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
+
+    private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
+        $"The hub's answer cannot be used: {what}", $"{_hub}",
+        "Check that hub and hospital run the same version of FedActors."));
+
+    /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
+    private HubException? TroubleOf(Exception failure)
+    {
+        var (hub, firewall) = (_hub, $"the firewall allows outgoing connections to {_hub}");
+        return failure switch
+        {
+            HubException known => known,
+            HttpRequestException { InnerException: HubException own } => own,
+            // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
+            HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
+                Trouble(FaultNumber.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
+                    "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
+                    isFinal: true),
+            // The exception's message has the proxy's address with its password.
+            HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel =>
+                (int?)tunnel.StatusCode switch
+                {
+                    407 or 401 => Trouble(FaultNumber.ProxyLoginNeeded,
+                        $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
+                        "Set node.hospital.proxy.user and password-file.", isFinal: true),
+                    var status => Trouble(FaultNumber.HubUnreachable,
+                        $"The proxy {ProxyTo(hub)} does not connect to the hub."
+                            + (status is not null ? $" Its answer has the status {status}." : ""),
+                        "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
+                        isFinal: status == 403),
+                },
+            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+                when _stranger is { } stranger => new HubException(stranger, cause: failure),
+            HttpRequestException
+            {
+                HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
+            } http when ProxyTo(hub) is { } proxy =>
+                Trouble(FaultNumber.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
+                    $"Check {_proxy.Setting}, and that the proxy runs."),
+            HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
+                Trouble(FaultNumber.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                    "Check the name. If only a proxy can reach the internet, set node.hospital.proxy."),
+            // With TLS 1.3, a client hears of a refused certificate only in this way.
+            HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
+                Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",
+                    "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
+                        + "is revoked. Ask the federation's office."),
+            HttpRequestException http => Trouble(FaultNumber.HubUnreachable, $"The hub does not answer: {Cause(http)}.",
+                $"Check that the hub runs, and that {firewall}."),
+            OperationCanceledException => Trouble(FaultNumber.HubUnreachable, "The hub does not answer in time.",
+                $"Check that the hub runs, and that {firewall}."),
+            IOException or SerializationException => Trouble(FaultNumber.HubUnreachable,
+                $"The connection to the hub failed: {Cause(failure)}.", $"Check that {firewall}."),
+            _ => null,
+        };
+
+        HubException Trouble(FaultNumber number, string what, string fix, bool isFinal = false)
+        {
+            if (ProxyTo(hub) is { } via && !what.Contains(via, StringComparison.Ordinal))
+                fix = $"The connection passes the proxy {via}, which can be the cause. {fix}";
+            return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
+        }
+
+        // The message can quote a proxy's answer.
+        static string Cause(Exception e) => PeerText.Safe(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
+    }
+
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    /// <summary>The rest of a file, read piece by piece while it is sent.</summary>
+    private sealed class Pieces(
+        long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationTokenSource patience)
+        : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            for (var next = from; next < total;)
+            {
+                patience.CancelAfter(Patience);
+                var piece = await pieceAt(next, patience.Token);
+                await stream.WriteAsync(piece.AsMemory(), patience.Token);
+                next += piece.Length;
+            }
+            patience.CancelAfter(Patience);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = total - from;
+            return true;
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hospital.Connection;
+
+/// <summary>How a hospital reaches its hub. Each method throws <see cref="HubException"/> if it cannot.</summary>
+public interface IHubClient : IDisposable
+{
+    /// <summary>Asks the hub a question.</summary>
+    /// <param name="patience">How long the answer may take.</param>
+    Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop);
+
+    /// <summary>Reads a file of the hub. After an interruption, continues with the first missing byte.</summary>
+    Task FetchAsync(Download file, CancellationToken stop);
+
+    /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte
+    /// that the hub misses.</summary>
+    /// <param name="from">The first byte that the hub wants.</param>
+    /// <param name="pieceAt">Returns the bytes from an offset on, at least one.</param>
+    Task SendAsync(
+        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
+        CancellationToken stop);
+}
+
+/// <summary>Why the hub cannot be reached, or refuses a request.</summary>
+/// <param name="isFinal">Whether it is useless to try the same again.</param>
+public sealed class HubException(Fault fault, bool isFinal = false, Exception? cause = null)
+    : Exception(fault.What, cause)
+{
+    public Fault Fault => fault;
+
+    public bool IsFinal => isFinal;
+
+    /// <summary>Whether the connection ended without an answer. A proxy cuts a silent connection in this way. The hub
+    /// refuses a certificate in this way.</summary>
+    public bool WasCut => InnerException is HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded };
+}

@@ -1,0 +1,338 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+using FedActors.Data;
+using IdentityFolder = FedActors.Actors.Membership.IdentityFolder;
+
+namespace FedActors.Hospital.Officer;
+
+/// <summary>
+/// What a hospital's data officer can see and decide. Each decision is an entry in the node's book of studies. The node
+/// may be running or stopped, and the hub has no part in it.
+/// </summary>
+public sealed class DataOfficer
+{
+    // A console makes a new officer for each request. Each job is still read only once.
+    private static readonly StudyReader Reader = new(FederationJob.Parse, HospitalTrainers.Kind.Analyses);
+
+    private readonly NodePlan _node;
+    private readonly string _officer;
+    private readonly TimeProvider _clock;
+    private readonly StudyBookFile _book;
+    private readonly SnapshotStore _snapshots;
+
+    /// <param name="officer">The name that the decisions carry.</param>
+    /// <exception cref="FaultException">The node is a hub.</exception>
+    public DataOfficer(NodePlan node, string officer, TimeProvider clock)
+    {
+        if (node.Hospital is null)
+            throw new FaultException(new Fault(FaultNumber.SettingOfAnotherRole, "Only a hospital approves studies.",
+                node.File, "Give the node file of a hospital."));
+        _node = node;
+        _officer = officer;
+        _clock = clock;
+        _book = new StudyBookFile(node.Data);
+        _snapshots = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
+    }
+
+    /// <summary>The <see cref="StudyReview.Stamp"/> of the page that the officer has read; null if there was no page.
+    /// An approval is refused if the stamp has changed since.</summary>
+    public string? Seen { get; init; }
+
+    /// <summary>The <see cref="StudyReview.NewKeysCode"/> that the officer has read. Without <see cref="Seen"/>, an
+    /// approval needs it if a member has a new key.</summary>
+    public string? SeenKeys { get; init; }
+
+    /// <summary>Receives one sentence for each deletion.</summary>
+    public Action<string> Log { get; init; } = _ => { };
+
+    private DateTimeOffset Now => _clock.GetUtcNow();
+
+    /// <summary>All studies that have arrived, oldest first.</summary>
+    /// <exception cref="FaultException">FA-8111: the book cannot be read.
+    /// Every other method throws this too.</exception>
+    public ImmutableArray<StudyReview> ListStudies()
+    {
+        var book = _book.ReadOrThrow();
+        var roster = ReadRoster();
+        return [.. book.Studies.Select(study => Describe(book, study, roster))];
+    }
+
+    /// <summary>One study, without a look at the dataset.</summary>
+    /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
+    public StudyReview Glance(string name)
+    {
+        var book = _book.ReadOrThrow();
+        return Describe(book, Find(book, name), ReadRoster());
+    }
+
+    /// <summary>Everything about one study. If it is not approved, this runs the dataset's query.</summary>
+    /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
+    public StudyReview Review(string name)
+    {
+        var review = Glance(name);
+        if (review.HasApproval || review.Verdict == Verdict.Ended)
+            return review;
+        try
+        {
+            return review with { Candidate = SnapshotCandidate.Take(_node, review.Book, review.Study, _snapshots) };
+        }
+        catch (FaultException e)
+        {
+            return review with { Obstacles = e.Faults };
+        }
+    }
+
+    /// <summary>Approves a study for the keys that its members have now, and takes its snapshot. An approved study
+    /// keeps its snapshot.</summary>
+    /// <param name="unplannedJobs">How many unplanned jobs without noise may run unasked.
+    /// Null: as many as so far.</param>
+    /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few
+    /// patients.</param>
+    /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
+    /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
+    /// FA-8121: the officer has not seen a new key. FA-20nn: the dataset gives no snapshot.</exception>
+    public StudyReview Approve(string name, int? unplannedJobs = null, bool acceptsDifference = false)
+    {
+        var review = Glance(name);
+        var study = review.Study;
+        var keys = AcceptKeys(review);
+        if (!review.HasApproval)
+            return TakeSnapshot(study, keys, unplannedJobs, acceptsDifference);
+        RequireSeen(review);
+        var approval = study.Approval!;
+        var allowed = unplannedJobs ?? approval.UnplannedJobs;
+        if (allowed != approval.UnplannedJobs || !review.NewKeys.IsEmpty)
+            Decide(study, () => approval with { At = Now, Officer = _officer, UnplannedJobs = allowed, Keys = keys });
+        return Review(name);
+    }
+
+    /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end, and so does
+    /// the allowance of unplanned jobs.</summary>
+    /// <inheritdoc cref="Approve" path="/param|/returns|/exception"/>
+    public StudyReview Renew(string name, bool acceptsDifference = false)
+    {
+        var study = RequireApproved(name);
+        RequireSeen(Glance(name));
+        return TakeSnapshot(study, study.Keys, unplannedJobs: null, acceptsDifference);
+    }
+
+    /// <summary>
+    /// Refuses a study, or withdraws from it. It counts before the next release. The snapshot is deleted.
+    /// </summary>
+    /// <param name="reason">The researchers read it.</param>
+    /// <returns>Refused or withdrawn.</returns>
+    public Verdict Refuse(string name, string reason)
+    {
+        _book.Write(book => Find(book, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
+            ? null
+            : new StudyEvent.StudyRefused(Now, name, _officer, reason));
+        DeleteUnusedSnapshots();
+        return Find(_book.Read(), name).FindVerdict(Now);
+    }
+
+    /// <summary>Approves or refuses one job that has arrived. A refusal also stops a running job.</summary>
+    /// <exception cref="FaultException">FA-8114: the study is not approved.
+    /// FA-7093: no such job has arrived.</exception>
+    public void DecideJob(string name, string job, bool isApproved, string reason)
+    {
+        var study = RequireApproved(name);
+        var entry = study.Jobs.Find(known => known.Name == $"{name}.{job}") ?? throw new FaultException(new Fault(
+            FaultNumber.UnknownJob, $"No job '{job}' of this study has arrived.", name,
+            "'study show' lists its jobs."));
+        if (isApproved)
+            RequireSeen(Glance(name), entry);
+        _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
+    }
+
+    /// <summary>Records that the node's ledger and holdout key belong to other patients than the former ones.</summary>
+    /// <exception cref="FaultException">The ledger cannot be read.</exception>
+    public Population RecordPopulation(string reason)
+    {
+        var population = new Population(Scope: "", Ledger: default);
+        if (_node.Hospital!.Privacy is { Ledger: var path })
+        {
+            var reading = LedgerReading.Of(path);
+            population = Population.Identify(reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path)));
+        }
+        _book.Write(_ => new StudyEvent.PopulationRecorded(Now, population, _officer, reason));
+        HospitalPatients.ForgetKey(_node);
+        return population;
+    }
+
+    /// <summary>Reads the date for <see cref="Close"/>.</summary>
+    /// <exception cref="FaultException">The text is no date.</exception>
+    public static DateOnly ReadDate(string text) =>
+        DateOnly.TryParseExact(text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
+            ? date
+            : throw new FaultException(new Fault(
+                FaultNumber.Usage, "Today's date cannot be read.", "", "Write year, month and day, as in 2027-12-31."));
+
+    /// <summary>Deletes the snapshot of an ended study, because the officer confirms the date.</summary>
+    /// <param name="today">By the officer's own calendar.</param>
+    /// <exception cref="FaultException">FA-7099: the node's clock is in doubt. FA-8114: the study has not ended.
+    /// </exception>
+    public void Close(string name, DateOnly today)
+    {
+        var study = Find(_book.ReadOrThrow(), name);
+        const string Fix = "Set the wrong clock. To delete the snapshot whatever the date is, withdraw from the study.";
+        if (ClockWatch.Read(_node.Data).IsWrong)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.ClockOff,
+                "Nothing was deleted. This machine's clock differed from the hub's at their last contact.", name, Fix));
+        // The officer's time zone can be a day ahead of UTC, or a day behind.
+        if (Math.Abs(today.DayNumber - DateOnly.FromDateTime(Now.UtcDateTime).DayNumber) > 1)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.ClockOff,
+                $"Nothing was deleted. You gave the date {today:yyyy-MM-dd}, but this machine's clock says {Now:u}.",
+                name, Fix));
+        if (today <= study.Plan.Ends || !study.Plan.HasEnded(Now))
+            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+                $"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC.", name,
+                "Wait, or withdraw from the study."));
+        DeleteUnused(study, Now);
+    }
+
+    /// <summary>Deletes the snapshots that were replaced, and those of studies that are certainly over. The record of
+    /// releases gets an entry first. After a crash, the next call completes the work.</summary>
+    public void DeleteUnusedSnapshots()
+    {
+        var confirmed = ClockWatch.Read(_node.Data).FindConfirmedTime(Now);
+        foreach (var study in _book.ReadOrThrow().Studies)
+            DeleteUnused(study, confirmed);
+        var known = _book.ReadOrThrow().Studies.SelectMany(study => study.Snapshots);
+        foreach (var file in _snapshots.DeleteLeftovers(known, confirmed))
+            Log($"The file {file} is deleted, because it belongs to no study.");
+    }
+
+    private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed)
+    {
+        foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
+            _book.Write(book => Delete(Find(book, study.Plan.Name), snapshot, confirmed));
+    }
+
+    private StudyEvent.SnapshotDeleted? Delete(StudyEntry study, Digest snapshot, DateTimeOffset confirmed)
+    {
+        if (!study.ListUnusedSnapshots(confirmed).Contains(snapshot))
+            return null;
+        var reason = study.FindVerdict(confirmed) switch
+        {
+            Verdict.Approved => "The study has a newer snapshot.",
+            Verdict.Ended => "The study has ended.",
+            Verdict.Pending => "The node was restored from a backup, which holds no snapshots.",
+            _ => "The hospital has left the study.",
+        };
+        new ReleaseFile(_node.Data, _clock).RecordDeletion(study.Plan.Name, snapshot, reason, _officer);
+        _snapshots.Delete(snapshot);
+        Log($"A snapshot of study {study.Plan.Name} is deleted. {reason}");
+        return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot);
+    }
+
+    private StudyReview TakeSnapshot(
+        StudyEntry study, ImmutableArray<MemberKey> keys, int? unplannedJobs, bool acceptsDifference)
+    {
+        var name = study.Plan.Name;
+        if (study.Plan.HasEnded(Now))
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
+                $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", name, "The researchers can propose a new one."));
+        var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, _snapshots);
+        // Only the page of a study that is not approved shows the warnings about today's patients.
+        if (study.Approval is null)
+            RequireSeen(Glance(name) with { Candidate = candidate });
+        if (!acceptsDifference && !candidate.Objections.IsEmpty)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SnapshotsDiffer,
+                $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
+                "Check the data, or wait until more patients differ. If you accept the risk, "
+                    + "repeat the command with --accept-difference."));
+        using var draft = Write(candidate.Snapshot);
+        // The same job on other patients reveals the difference. So an allowance holds for one snapshot.
+        var keptAllowance = study.Approval?.Snapshot == draft.Hash ? study.Approval.UnplannedJobs : 0;
+        Decide(study, () =>
+        {
+            draft.Publish();
+            return new StudyEvent.StudyApproved(
+                Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs ?? keptAllowance)
+            {
+                Warnings = string.Join(' ', candidate.Warnings),
+                OptOuts = candidate.OptOuts.Hash,
+                Keys = keys,
+            };
+        });
+        DeleteUnusedSnapshots();
+        return Review(name) with { Candidate = candidate };
+    }
+
+    private SnapshotStore.Draft Write(Snapshot snapshot)
+    {
+        try
+        {
+            return _snapshots.Write(snapshot);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+                $"The snapshot cannot be written: {e.Message.TrimEnd('.')}.", "node.data",
+                "Run the command as the user that runs the node. Check the free space on this disk."));
+        }
+    }
+
+    private StudyReview Describe(StudyBook book, StudyEntry study, Roster? roster) =>
+        new(_node, Reader, book, study, Now) { NewKeys = roster is null ? [] : study.ListNewKeys(roster) };
+
+    // A damaged members file must not hide the page with the withdrawal. An approval then accepts no new key.
+    private Roster? ReadRoster()
+    {
+        try
+        {
+            return new IdentityFolder(_node.Identity).ReadMembers()?.Roster;
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    // Returns the keys of the approval. The stamp of a page covers the warnings, which name each new key.
+    private ImmutableArray<MemberKey> AcceptKeys(StudyReview review)
+    {
+        var keys = review.NewKeys;
+        var isSeen = Seen is not null || SeenKeys == review.NewKeysCode;
+        if (!keys.IsEmpty && !isSeen && review.Verdict != Verdict.Ended)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.KeyNotApproved,
+                $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
+                $"To accept these keys, repeat the command with --new-keys {review.NewKeysCode}."));
+        return [.. keys.UnionBy(review.Study.Keys, key => key.Name)];
+    }
+
+    // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
+    private void RequireSeen(StudyReview review, JobEntry? job = null)
+    {
+        if (Seen is not null && Seen != review.Stamp(job))
+            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+                "There is a new decision or warning since you opened the page. Nothing was changed.", "",
+                "Go back, load the page again, and read it."));
+    }
+
+    // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
+    private void Decide(StudyEntry seen, Func<StudyEvent> decide) => _book.Write(book =>
+        Find(book, seen.Plan.Name).Decisions.Count == seen.Decisions.Count
+            ? decide()
+            : throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.DecisionImpossible,
+                "Somebody else has just decided about this study.", seen.Plan.Name,
+                "Run 'study show', and decide again.")));
+
+    private StudyEntry RequireApproved(string name)
+    {
+        var study = Find(_book.ReadOrThrow(), name);
+        var verdict = study.FindVerdict(Now);
+        return verdict == Verdict.Approved ? study : throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+            $"The study is not approved. It is {EnumText.Of(verdict)}.", name, "Decide about the whole study first."));
+    }
+
+    private StudyEntry Find(StudyBook book, string name) => book.FindStudy(name) ?? throw new FaultException(new Fault(
+        FaultNumber.UnknownStudy, $"No study '{name}' has arrived at this hospital.", _node.File,
+        "'study list' shows the studies. A study arrives only while the node runs and reaches the hub."));
+}

@@ -1,0 +1,252 @@
+using System.Globalization;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
+using FedActors.Reports;
+
+namespace FedActors.Hospital.Officer;
+
+/// <summary>A checked release record as a summary, as JSON and as CSV.</summary>
+/// <param name="study">Null for all studies.</param>
+/// <param name="job">With or without its study's name; null for all jobs.</param>
+public sealed class ReleaseListing(string? study, string? job)
+{
+    private const int MostNamed = 12;
+    private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,sum,noise,"
+        + "bytes,partners,epsilon,delta,note,link";
+
+    private readonly List<LinkedLine<ReleaseEntry>> _entries = [];
+    private readonly OrderedDictionary<string, JobTotal> _jobs = [];
+    private readonly List<LinkedLine<ReleaseEntry>> _deletions = [];
+    private readonly List<LinkedLine<ReleaseEntry>> _gaps = [];
+    private FileHead _head;
+    private DateTimeOffset? _begun;
+    private long? _knownNumber;
+
+    /// <summary>A link that the record must contain.</summary>
+    public Digest? KnownLink { get; init; }
+
+    /// <summary>The summary alone needs no memory for each entry.</summary>
+    public bool KeepsEntries { get; init; }
+
+    /// <summary>The sums of each job, oldest first.</summary>
+    public IEnumerable<JobTotal> Jobs => _jobs.Values;
+
+    /// <summary>One sentence for each deleted snapshot.</summary>
+    public IEnumerable<string> Deletions => _deletions.Select(DescribeDeletion);
+
+    /// <summary>A warning for each restore from a backup. A gap concerns every study and job.</summary>
+    public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {WriteTime(line.Time)}. {line.Entry.Note}");
+
+    public FileHead Head => _head;
+
+    /// <exception cref="FaultException">FA-8201: the record was changed, or it lacks the known link.</exception>
+    public void Read(ReleaseFile file)
+    {
+        _head = file.Verify(Add);
+        if (KnownLink is not null && _knownNumber is null)
+            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.ReleaseRecordDamaged,
+                "The release record does not contain this link.", file.LinesPath,
+                _gaps.Count > 0
+                    ? $"The link may be from a gap. {_gaps[^1].Entry.Note}"
+                    : "Either the record was written anew, or the link is of another record. Compare with a backup."));
+    }
+
+    public object ToDocument() => new
+    {
+        Verified = true,
+        Total = _head.Entries,
+        Link = $"{_head.Link}",
+        Noted = _knownNumber,
+        Gaps,
+        Entries = _entries.Select(line => new
+        {
+            line.Number,
+            line.Time,
+            Kind = EnumText.Of(line.Entry.Kind),
+            line.Entry.Person,
+            line.Entry.Study,
+            line.Entry.Job,
+            line.Entry.Round,
+            line.Entry.Attempt,
+            line.Entry.Snapshot,
+            line.Entry.Columns,
+            line.Entry.Step,
+            Sum = NameSum(line.Entry),
+            line.Entry.Noise,
+            line.Entry.Bytes,
+            line.Entry.Partners,
+            line.Entry.Epsilon,
+            line.Entry.Delta,
+            line.Entry.Note,
+            Link = $"{line.Link}",
+        }),
+    };
+
+    public void WriteCsv(TextWriter file)
+    {
+        file.Write($"{CsvHeader}\n");
+        foreach (var line in _entries)
+        {
+            var entry = line.Entry;
+            object?[] cells =
+            [
+                line.Number, line.Time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture), EnumText.Of(entry.Kind),
+                entry.Person, entry.Study, entry.Job, entry.Round, entry.Attempt, entry.Snapshot,
+                string.Join(", ", entry.Columns), entry.Step, NameSum(entry), entry.Noise, entry.Bytes,
+                string.Join(", ", entry.Partners), entry.Epsilon, entry.Delta, entry.Note, line.Link,
+            ];
+            file.Write($"{string.Join(',', cells.Select(WriteCell))}\n");
+        }
+    }
+
+    public void Print(TextWriter output)
+    {
+        foreach (var total in Jobs)
+        {
+            output.WriteLine(PeerText.Safe($"Study {total.Study}, job {total.Job}"));
+            foreach (var (name, text) in total.ListFacts())
+                output.WriteLine(PeerText.Safe($"  {name,-10}  {text}"));
+            output.WriteLine();
+        }
+        foreach (var line in Deletions.Concat(Gaps))
+            output.WriteLine(PeerText.Safe(line));
+        if (_begun is not { } begun)
+        {
+            output.WriteLine("The release record has no entry.");
+            return;
+        }
+        if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
+            output.WriteLine("No entry has this study and job.");
+        var state = _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
+        output.WriteLine(
+            $"The record is {state}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
+        if (_knownNumber is { } number)
+            output.WriteLine($"The given link matches: the record is unchanged up to entry {number:#,0}.");
+        output.WriteLine($"Link {_head.Link}");
+        output.WriteLine("Save the link where this machine's administrators cannot change it. Compare it later with "
+            + "--link. --csv FILE writes every entry.");
+    }
+
+    private void Add(LinkedLine<ReleaseEntry> line)
+    {
+        _begun ??= line.Time;
+        if (line.Link == KnownLink)
+            _knownNumber = line.Number;
+        var entry = line.Entry;
+        var fullName = $"{entry.Study}.{entry.Job}";
+        var isWanted = (study is null || study == entry.Study) && (job is null || job == entry.Job || job == fullName);
+        if (!isWanted && entry.Kind != ReleaseKind.Gap)
+            return;
+        if (KeepsEntries)
+            _entries.Add(line);
+        if (entry.Kind == ReleaseKind.Gap)
+        {
+            _gaps.Add(line);
+            return;
+        }
+        if (entry.Kind == ReleaseKind.Deletion)
+        {
+            _deletions.Add(line);
+            return;
+        }
+        if (!_jobs.TryGetValue(fullName, out var total))
+            total = _jobs[fullName] = new JobTotal(line);
+        total.Add(line);
+    }
+
+    private static string? NameSum(ReleaseEntry entry) => entry.Secure switch
+    {
+        true => "secure",
+        false => "plain",
+        null => null,
+    };
+
+    private static string WriteCell(object? value)
+    {
+        var text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
+        return CsvTables.Quote(PeerText.Safe(text));
+    }
+
+    private static string DescribeDeletion(LinkedLine<ReleaseEntry> line)
+    {
+        var entry = line.Entry;
+        var who = entry.Person.Length == 0 ? "the node" : entry.Person;
+        return $"Study {entry.Study}: {who} deleted snapshot {Shorten(entry.Snapshot)} at {WriteTime(line.Time)}. "
+            + $"Reason: {entry.Note}";
+    }
+
+    private static string Shorten(string hash) => hash[..Math.Min(hash.Length, 12)];
+
+    private static string WriteTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
+
+    private static string NameSome(SortedSet<string> names)
+    {
+        var shown = string.Join(", ", names.Take(MostNamed));
+        return names.Count > MostNamed ? $"{shown} and {names.Count - MostNamed:#,0} more" : shown;
+    }
+
+    /// <summary>All entries of one job.</summary>
+    public sealed class JobTotal(LinkedLine<ReleaseEntry> first)
+    {
+        private readonly SortedSet<string> _people = new(StringComparer.Ordinal);
+        private readonly SortedSet<string> _snapshots = new(StringComparer.Ordinal);
+        private readonly SortedSet<string> _columns = new(StringComparer.Ordinal);
+        private readonly SortedSet<string> _partners = new(StringComparer.Ordinal);
+        private readonly SortedSet<string> _sums = new(StringComparer.Ordinal);
+        private readonly OrderedDictionary<string, int> _steps = [];
+        private readonly List<string> _signatures = [];
+        private DateTimeOffset _last;
+        private long _bytes;
+
+        public string Study => first.Entry.Study;
+
+        public string? Job => first.Entry.Job;
+
+        public int Vectors => _steps.Values.Sum();
+
+        internal void Add(LinkedLine<ReleaseEntry> line)
+        {
+            var entry = line.Entry;
+            _last = line.Time;
+            _people.Add(entry.Person);
+            _snapshots.Add(Shorten(entry.Snapshot));
+            if (entry.Kind == ReleaseKind.Signature)
+            {
+                _signatures.Add($"{entry.Note}");
+                return;
+            }
+            _columns.UnionWith(entry.Columns);
+            _partners.UnionWith(entry.Partners);
+            _sums.Add(DescribeProtection(entry));
+            _steps[$"{entry.Step}"] = _steps.GetValueOrDefault($"{entry.Step}") + 1;
+            _bytes += entry.Bytes ?? 0;
+        }
+
+        public IEnumerable<KeyValuePair<string, string>> ListFacts()
+        {
+            var steps = string.Join(", ", _steps.Select(step => $"{step.Value:#,0} in step {step.Key}"));
+            yield return new("asked by", NameSome(_people));
+            yield return new("when", $"{WriteTime(first.Time)} to {WriteTime(_last)}");
+            yield return new("released", $"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes");
+            yield return new("protection", string.Join("; ", _sums));
+            yield return new("columns", NameSome(_columns));
+            yield return new("snapshot", NameSome(_snapshots));
+            yield return new("partners", NameSome(_partners));
+            foreach (var signature in _signatures)
+                yield return new("signed", signature);
+        }
+
+        private static string DescribeProtection(ReleaseEntry entry)
+        {
+            var sums = entry.Secure == true ? "secure sums" : "plain sums, which the hub can read";
+            return entry.Epsilon is { } epsilon
+                ? $"{sums}, with noise: epsilon {NumberText.Of(epsilon)} for the whole job"
+                : $"{sums}, without noise";
+        }
+    }
+}

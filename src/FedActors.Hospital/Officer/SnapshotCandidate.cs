@@ -1,0 +1,158 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using FedActors.Data;
+using FedActors.Data.Programs;
+
+namespace FedActors.Hospital.Officer;
+
+/// <summary>The snapshot that a study would get now, and what the officer must know before keeping it.</summary>
+/// <param name="OptedOut">The patients of the dataset that were left out, because they have opted out.</param>
+/// <param name="Objections">One warning for each earlier snapshot since which only a few patients have joined, left
+/// or changed, and one if most patients are gone. The officer must accept these.</param>
+/// <param name="OtherHospitals">One warning for each earlier study of the dataset with other hospitals.</param>
+public sealed record SnapshotCandidate(
+    Snapshot Snapshot, OptOutList OptOuts, int OptedOut, ImmutableArray<string> Objections,
+    ImmutableArray<string> OtherHospitals)
+{
+    /// <summary>A difference of fewer patients than this is small.</summary>
+    public const int Few = 20;
+
+    public IEnumerable<string> Warnings => Objections.Concat(OtherHospitals).Concat(NoticeUnknownIds());
+
+    /// <summary>Runs the dataset's query. Writes nothing.</summary>
+    /// <exception cref="FaultException">The dataset gives no snapshot for this study.</exception>
+    internal static SnapshotCandidate Take(NodePlan node, StudyBook book, StudyEntry study, SnapshotStore store)
+    {
+        var plan = study.Plan;
+        var dataset = FindDataset(node, plan.Dataset);
+        var dictionary = dataset.ReadDictionary();
+        RequireColumns(plan, dictionary);
+        var all = DatasetRows.Read(dataset.Source, dictionary);
+        var optOuts = OptOutList.Read(node);
+        var rows = all.LeaveOut(optOuts.Ids);
+        RequireSameSpelling(optOuts, rows, node);
+        var key = HospitalPatients.ReadKey(node);
+        var snapshot = Snapshot.Take(plan, rows, key);
+        // Checks the names of all files now, so that no job's refusal depends on the patients that it selects.
+        var everybody = snapshot.HoldOut(share: 0);
+        _ = new PatientFolder(everybody.Train, everybody.Test, rows.Source);
+        // Two studies that both wait must warn of each other.
+        var others = book.Studies.Where(other =>
+            other.Plan.Dataset == plan.Dataset && (other.Decisions.IsEmpty || ListUsed(other).Any()));
+        var differences = book.Studies.SelectMany(other => CompareSnapshots(
+            snapshot, other, store, hashToday: () => SnapshotStore.ComputeHash(Snapshot.Take(other.Plan, rows, key))));
+        return new SnapshotCandidate(snapshot, optOuts, CountIds(all) - CountIds(rows),
+            [.. differences, .. NoticeLoss(snapshot, study)],
+            [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()]);
+    }
+
+    private IEnumerable<string> NoticeUnknownIds()
+    {
+        if (OptOuts.Ids.Count > OptedOut)
+            yield return $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of "
+                + "opt-outs match no patient of this dataset. Check that each line is exactly one id, "
+                + "as in the column patient.";
+    }
+
+    // An opt-out that matches one patient exactly can still miss other rows of the same patient.
+    private static void RequireSameSpelling(OptOutList optOuts, DatasetRows kept, NodePlan node)
+    {
+        if (optOuts.Ids.Count == 0)
+            return;
+        var ids = kept.Table.Find(PatientSource.PatientColumn)!;
+        var spellings = Enumerable.Range(0, kept.Table.Rows).Select(ids.Text).OfType<string>();
+        var patients = new IdSpellings(spellings.Distinct());
+        var lines = optOuts.Lines.Index().Where(line => patients.Resembles(line.Item)).ToList();
+        if (lines.Count == 0)
+            return;
+        throw new FaultException(new Fault(FaultNumber.OptOutsUnusable,
+            "An opt-out differs from a patient's id only in leading zeros, case, spaces or punctuation. The snapshot "
+                + $"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}.",
+            $"{node.Hospital!.OptedOut}, line {lines[0].Index + 1}",
+            "Write these ids exactly as in the column patient, in each spelling that occurs there. If they belong to "
+                + "other patients, give those clearly different ids in the query."));
+    }
+
+    private static IEnumerable<string> NoticeLoss(Snapshot snapshot, StudyEntry study)
+    {
+        if (study.Approval is { Patients: var before } && snapshot.Patients < before / 2)
+            yield return $"Today the dataset has only {snapshot.Patients:#,0} patients. "
+                + $"The study's snapshot has {before:#,0}.";
+    }
+
+    private static int CountIds(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
+
+    private static DatasetPlan FindDataset(NodePlan node, string name)
+    {
+        var datasets = node.Hospital!.Datasets;
+        return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(
+            FaultNumber.DatasetUnavailable, $"This hospital has no dataset '{PeerText.Safe(name)}'.",
+            $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));
+    }
+
+    private static void RequireColumns(StudyPlan study, DataDictionary dictionary)
+    {
+        foreach (var column in study.Columns)
+        {
+            var single = study with { Columns = [column] };
+            if (!dictionary.Entries.Any(entry => single.Covers(entry.Name)))
+                dictionary.Require(column, $"the dictionary of dataset {PeerText.Safe(study.Dataset)}");
+        }
+    }
+
+    // The snapshots that a job has read, or can still read.
+    private static IEnumerable<Digest> ListUsed(StudyEntry study)
+    {
+        var read = study.Jobs.Select(job => job.Begun?.Snapshot).OfType<Digest>();
+        return read.Union(study.Snapshots);
+    }
+
+    // hashToday names the snapshot that the other study would get from today's rows.
+    private static IEnumerable<string> CompareSnapshots(
+        Snapshot snapshot, StudyEntry other, SnapshotStore store, Func<Digest> hashToday)
+    {
+        foreach (var hash in ListUsed(other))
+        {
+            var taken = other.Decisions.OfType<StudyEvent.StudyApproved>()
+                .First(approval => approval.Snapshot == hash).At;
+            var earlier = $"the snapshot of study {other.Plan.Name} from {taken:yyyy-MM-dd}";
+            if (store.FindMarks(hash) is not { } marks)
+            {
+                // No backup holds marks. But the same rows have the same hash.
+                if (hashToday() != hash)
+                    yield return $"Today's patients may differ from {earlier}. They cannot be compared, because a "
+                        + "file is missing, as after a restore. If only a few differ, two results can reveal them.";
+                continue;
+            }
+            if (string.Join(", ", ListSmallDifferences(snapshot.Marks!, marks)) is { Length: > 0 } few)
+                yield return $"Today's patients differ from {earlier} in a small group ({few}). Two results without "
+                    + "noise can reveal the values of these patients.";
+        }
+    }
+
+    // A filter can remove all who joined. So a large group must not hide a small one.
+    private static IEnumerable<string> ListSmallDifferences(PatientMarks today, PatientMarks earlier)
+    {
+        if (today.CountMissingIn(earlier) is > 0 and < Few and var joined)
+            yield return $"{joined} joined";
+        if (earlier.CountMissingIn(today) is > 0 and < Few and var left)
+            yield return $"{left} left";
+        if (today.CountChanged(earlier) is > 0 and < Few and var changed)
+            yield return $"{changed} changed";
+    }
+
+    private static string? CompareHospitals(StudyPlan study, StudyPlan other)
+    {
+        var differing = study.Hospitals.Except(other.Hospitals).Concat(other.Hospitals.Except(study.Hospitals)).Order();
+        return differing.Any()
+            ? $"Study {other.Name} has the same dataset, but other hospitals. Two results without noise can reveal the "
+                + $"totals of {string.Join(", ", differing)}."
+            : null;
+    }
+}

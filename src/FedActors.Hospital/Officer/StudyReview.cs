@@ -1,0 +1,257 @@
+using System.Collections.Immutable;
+using System.Text;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using FedActors.Data;
+
+namespace FedActors.Hospital.Officer;
+
+/// <summary>What a hospital finds out about a study from the signed text and its own files.
+/// It trusts no word of the hub.
+/// </summary>
+public sealed record StudyReview(
+    NodePlan Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
+{
+    /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
+    public SnapshotCandidate? Candidate { get; init; }
+
+    /// <summary>Why the dataset gives no snapshot for this study.</summary>
+    public ImmutableArray<Fault> Obstacles { get; init; } = [];
+
+    public StudyPlan Plan => Study.Plan;
+
+    /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
+    public ImmutableArray<MemberKey> NewKeys { get; init; } = [];
+
+    /// <summary>Names the <see cref="NewKeys"/>. An officer repeats it to accept exactly these keys.</summary>
+    public string NewKeysCode => $"{Digest.Of([.. NewKeys.SelectMany(key => key.Key.ToBytes())])}"[..16];
+
+    /// <summary>Whether the study has an approval and its snapshot. It may still wait because of a new key.</summary>
+    public bool HasApproval => Study.FindVerdict(Now) == Verdict.Approved;
+
+    public Verdict Verdict => HasApproval && !NewKeys.IsEmpty ? Verdict.Pending : Study.FindVerdict(Now);
+
+    /// <summary>Whether the study is approved, but the file of its snapshot is gone.</summary>
+    public bool LacksSnapshot => HasApproval && !HoldsSnapshot;
+
+    /// <summary>Whether the study has ended by this machine's clock, but its snapshot is still here.</summary>
+    public bool KeepsSnapshot => Verdict == Verdict.Ended && HoldsSnapshot;
+
+    /// <summary>What a list of studies says about the snapshot.</summary>
+    public string SnapshotState => (LacksSnapshot, HoldsSnapshot) switch
+    {
+        (true, _) => "MISSING",
+        (_, true) => "kept",
+        _ => "none",
+    };
+
+    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Study.Signed);
+
+    /// <summary>The jobs that have arrived, and that the study has not planned.</summary>
+    public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !Reader.IsPlanned(Study.Signed, Read(job)));
+
+    /// <summary>The jobs that wait for the officer.</summary>
+    public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
+
+    private bool HoldsSnapshot => Study.Approval is { } approval
+        && new SnapshotStore(HospitalPatients.LocateSnapshots(Node)).Holds(approval.Snapshot);
+
+    /// <summary>Why an ended study still has its snapshot; null if it has none, or has not ended.</summary>
+    public string? ExplainKeptSnapshot()
+    {
+        if (!KeepsSnapshot)
+            return null;
+        var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
+        if (ClockWatch.Read(Node.Data).IsWrong)
+            return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
+        return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.Probation.Days} days "
+            + $"of running time. To confirm the date yourself, run 'fedactors study close {Plan.Name} --today DATE "
+            + $"--config {Node.File}'.";
+    }
+
+    public bool IsWaiting(JobEntry job)
+    {
+        if (Verdict != Verdict.Approved || job.IsInBackup)
+            return false;
+        if (Study.NeedsNewApproval(job))
+            return job.Begun is null || job.Begun.Snapshot == Study.Approval!.Snapshot;
+        return new Amendment(Reader, Study, job).NeedsDecision && !Reader.IsPlanned(Study.Signed, Read(job));
+    }
+
+    /// <summary>Changes with each decision and each warning.
+    /// An approval counts only for the stamp that its officer saw.
+    /// </summary>
+    /// <param name="job">The job to decide about; null for the study.</param>
+    public string Stamp(JobEntry? job = null)
+    {
+        var seen = $"{Study.Decisions.Count} {job?.Decision?.At:O} {string.Join('\n', ListWarnings())}";
+        return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
+    }
+
+    public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Text, job.Name);
+
+    /// <summary>The signed text of a job. A job that has arrived wins over a planned job of the same name.</summary>
+    /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
+    public string FindText(string job)
+    {
+        var name = $"{Plan.Name}.{job}";
+        return Book.FindJob(name)?.Signed.Text
+            ?? Plan.Jobs.Where((_, index) => Planned[index].Plan.Name == name).FirstOrDefault()
+            ?? throw new FaultException(new Fault(
+                FaultNumber.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
+    }
+
+    /// <summary>The policy as it is now; null if the hospital has none.</summary>
+    /// <exception cref="FaultException">The policy file has faults.</exception>
+    public HospitalPolicy? ReadPolicy() => Node.Hospital!.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
+
+    /// <summary>What all jobs with noise have spent at this hospital; null if there is no readable ledger.</summary>
+    public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
+
+    /// <summary>What the officer should know before deciding, in whole sentences.</summary>
+    public IEnumerable<string> ListWarnings()
+    {
+        var warnings = WarnOfRows().ToList();
+        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
+        if (Verdict != Verdict.Ended)
+            warnings.AddRange(DescribeNewKeys());
+        warnings.AddRange(Candidate?.Warnings ?? []);
+        if (ExplainKeptSnapshot() is { } kept)
+            warnings.Add(kept);
+        if (Book.Restore is { } restore)
+            warnings.AddRange(CheckRestore(restore));
+        if (HasApproval)
+            warnings.AddRange(CheckSnapshot(Study.Approval!));
+        try
+        {
+            var policy = ReadPolicy();
+            foreach (var job in Planned.Concat(Waiting.Select(Read)))
+            {
+                var name = job.Plan.ShortName;
+                warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
+            }
+            if (Plan.Budget is { } budget && policy is not null)
+                warnings.AddRange(CheckBudget(budget, policy));
+        }
+        catch (FaultException e)
+        {
+            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {e.Faults[0]}");
+        }
+        return warnings;
+    }
+
+    private IEnumerable<string> WarnOfRows()
+    {
+        var unrefused = Amendments.Where(job => job.Decision is not { IsApproved: false }).Select(Read);
+        var names = Planned.Concat(unrefused).Where(job => job.Plan.TrainsWithoutNoise)
+            .Select(job => job.Plan.ShortName).Distinct().ToList();
+        if (names.Count > 0)
+            yield return $"{Disclosure.RowsWarning} It is trained by gradient steps without noise, so its readers "
+                + $"may recover every row. This applies to job {string.Join(", job ", names)}. If you ever set "
+                + "training-without-noise = allow, each such job that you have approved can run without a further "
+                + "decision.";
+    }
+
+    /// <summary>Which members have a new key, and what an approval then means. Empty if no member has one.</summary>
+    public IEnumerable<string> DescribeNewKeys()
+    {
+        var since = Study.WasApproved ? "the last approval" : "the study arrived";
+        foreach (var key in NewKeys)
+            yield return $"{key.Name} has got a new key since {since}. Its SHA-256 begins with {$"{key.Key}"[..16]}.";
+        if (!NewKeys.IsEmpty)
+            yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
+                + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "
+                + "the new key is theirs. 'fedactors members list' shows a person the same digits.";
+    }
+
+    private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)
+    {
+        var gap = $"between {restore.BackupAt:u} and {restore.At:u}";
+        // A study from the gap arrives again, and looks new.
+        if (Verdict == Verdict.Pending && !HasApproval)
+            yield return $"This node was restored from a backup, and has forgotten everything {gap}. Check in your own "
+                + "files that the hospital has not refused or left this study, or run its jobs, in that time. Check "
+                + "that the policy and the list of opt-outs are current.";
+        if (Study.IsRestored)
+            yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
+                + "again on other patients reveals the difference. A new study needs only one approval.";
+        if (Book.FindUnreconciled(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
+            yield return $"{unreconciled}";
+    }
+
+    private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)
+    {
+        if (LacksSnapshot)
+            yield return $"{FaultNumber.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
+                + $"Restore the folder snapshots, or run 'fedactors study renew {Plan.Name} --config {Node.File}'.";
+        if (OptOutList.FindChange(Node, approval) is { } change)
+            yield return $"{change}";
+        if (Study.Jobs.Exists(job => job.Begun is { } begun && begun.Snapshot != approval.Snapshot))
+            yield return "Earlier jobs of this study have read an earlier snapshot. A similar job without noise "
+                + "reveals the patients by whom the snapshots differ.";
+    }
+
+    private IEnumerable<string> CheckBudget(PrivacyBudget budget, HospitalPolicy policy)
+    {
+        if (Candidate is not null && policy.Misjudges(Candidate.Snapshot.Patients) is { } misjudged)
+            yield return $"{misjudged}";
+        if (ReadLedger() is not { } ledger)
+            yield break;
+        if (Book.Population?.Population.FindChange(ledger) is { } change)
+            yield return $"{change}";
+        var isUndecided = Verdict == Verdict.Pending && !HasApproval;
+        if (isUndecided && ledger.Spent.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
+            yield return "The study's budget is more than your policy has left. The policy's limit counts.";
+    }
+
+    private PrivacyLedger? ReadLedger() =>
+        Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
+
+    private IEnumerable<string> FindObjections(StudyJob job, HospitalPolicy? policy)
+    {
+        var plan = job.Plan;
+        if (Node.Hospital!.SecureSumsOnly && !plan.SecureAggregation.Enabled)
+            yield return "It asks for plain sums, and node.hospital.secure-sums-only is on.";
+        if (FindMisfit(plan) is { } misfit)
+            yield return $"{misfit}";
+        if (PolicyRules.CheckSize(policy?.Updates ?? Node.Hospital.Limits, job.Limits).Refusal is { } tooLarge)
+            yield return $"{tooLarge}";
+        if (policy is null && PolicyRules.CheckTraining(Node.Hospital.Limits, plan).Refusal is { } needsNoise)
+            yield return $"{needsNoise}";
+        if (policy is null && (job.HasNoise || Node.Hospital.WithoutNoise == WithoutNoise.Refuse))
+            yield return "This hospital has no policy file that allows it.";
+        if (policy is null)
+            yield break;
+        var terms = job.HasNoise ? JobPrivacy.Terms(plan) : null;
+        foreach (var rule in PolicyRules.Check(policy, plan, terms, Plan.Hospitals.Length))
+        {
+            // The job's first sum counts the patients. Only then can these rules be checked.
+            var needsCount = plan.Patients == 0 && rule.Rule is "minimum-patients" or "maximum-l2-per-patient";
+            if (rule.Refusal is not null && !needsCount)
+                yield return $"{rule.Refusal}";
+        }
+    }
+
+    private Fault? FindMisfit(JobPlan plan)
+    {
+        try
+        {
+            if (Candidate is not null)
+                JobColumns.Admit(plan, Candidate.Snapshot.Dictionary);
+            return null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
+    }
+}

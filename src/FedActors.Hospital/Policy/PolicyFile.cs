@@ -1,0 +1,137 @@
+using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Hospital.Policy;
+
+/// <summary>
+/// Reads a hospital's policy file. <c>hocon/policy.conf</c> gives the defaults. A missing, unreadable or contradictory
+/// file gives no policy. Without a policy, no job with noise runs.
+/// </summary>
+public static class PolicyFile
+{
+    /// <summary>The limits on updates at a hospital without a policy. They equal the policy's defaults.</summary>
+    public static UpdateLimits DefaultUpdates { get; } =
+        ReadUpdates(HoconReader.Of(Reference.Policy, "policy", "policy.conf", []));
+
+    /// <exception cref="FaultException">The file is missing, is not HOCON, or has faults. The exception holds all of
+    /// them.</exception>
+    public static HospitalPolicy Read(string path)
+    {
+        if (!File.Exists(path))
+            throw new FaultException(new Fault(FaultNumber.PolicyMissing, $"There is no policy file '{path}'.",
+                path, "Give the path of a policy file. hocon/policy.conf shows every key."));
+        var faults = new List<Fault>();
+        var text = HoconStructure.ReadFile(path, FaultNumber.PolicyMissing, "Check that this user may read the file.");
+        var config = JobFile.Parse(text, path).WithFallback(Reference.Policy);
+        HoconReader.ReportStrayKeys(config, "policy", path, faults);
+        var reader = HoconReader.Of(config, "policy", path, faults);
+        if (reader.Has("privacy-required"))
+            reader.Report(FaultNumber.UnknownKey, "The key 'privacy-required' is now 'without-noise'.",
+                "privacy-required",
+                "Instead of on, write without-noise = refuse. Instead of off, write same-hospitals or any-hospitals.");
+        var policy = Read(reader);
+        reader.Done();
+        faults.AddRange(policy.Faults().Where(fault => !reader.IsFaulty(fault.Where)).ToArray()
+            .Select(fault => fault with { Where = $"{path}: {reader.PathOf(fault.Where)}" }));
+        return faults.Count == 0 ? policy : throw new FaultException(faults);
+    }
+
+    /// <summary>Reads the key <c>training-without-noise</c> of a policy or a node file.</summary>
+    internal static bool AllowsTrainingWithoutNoise(HoconReader reader) =>
+        reader.OneOf("training-without-noise", ["refuse", "allow"]) == "allow";
+
+    private static HospitalPolicy Read(HoconReader reader)
+    {
+        var scope = reader.Text("scope");
+        if (scope.Length > 200 || (scope.Length > 0 && string.IsNullOrWhiteSpace(scope)))
+            reader.Report(FaultNumber.ValueOutOfRange, "The scope is blank or too long.",
+                "scope", "Use 1 to 200 characters.");
+        var lifetime = Budget(reader, "epsilon-lifetime", "delta-lifetime");
+        var isRenyi = reader.OneOf("composition", ["basic", "renyi"]) == "renyi";
+        var order = (int)reader.Integer("renyi-order", 2, 4096);
+        return new HospitalPolicy(
+            scope,
+            Names.Read<WithoutNoise>(reader, "without-noise"),
+            Listed<PrivacyMode>(reader, "modes", mode => mode != PrivacyMode.Off),
+            lifetime,
+            Budget(reader, "epsilon-per-job", "delta-per-job"),
+            isRenyi ? new CompositionRule(order, lifetime.Delta) : new CompositionRule(null, 0),
+            reader.Integer("nominal-patients", 1, 1_000_000_000),
+            (int)reader.Integer("minimum-cohort", 1, 100_000),
+            reader.Integer("minimum-patients", 0, 1_000_000_000),
+            Checked(reader, "minimum-noise-multiplier", PrivacyRange.NoiseMultiplier),
+            Checked(reader, "maximum-sampling-rate", PrivacyRange.SamplingRate),
+            reader.Integer("maximum-rounds", 1, 100_000_000),
+            (int)reader.Integer("minimum-survivors", 1, 100_000),
+            (int)reader.Integer("assumed-colluders", 0, 100_000),
+            reader.Switch("secure-aggregation-required"))
+        {
+            Updates = ReadUpdates(reader),
+            AllowedStarts = Hashes(reader, "allowed-starts", "Write the SHA-256 of the weights: 64 hex digits."),
+            AllowedEncoders = Hashes(
+                reader, "allowed-encoders", "Write the SHA-256 of the ONNX file: 64 hex digits."),
+        };
+    }
+
+    private static UpdateLimits ReadUpdates(HoconReader reader) => new(
+        Listed<Algorithm>(reader, "algorithms", _ => true),
+        reader.Number("minimum-range", 1e-6, 1e6),
+        reader.Number("minimum-range-per-path", 0, 1e6),
+        reader.Number("maximum-learning-rate", 1e-9, 1e6),
+        reader.Integer("maximum-local-steps", 1, 1_000_000),
+        reader.Number("maximum-l2-per-patient", 0, 1e9),
+        reader.Number("maximum-proximal-mu", 0, 1e9),
+        reader.Integer("minimum-batch-size", 1, 1_000_000),
+        reader.Integer("maximum-weights", 1, 1_000_000_000),
+        reader.Integer("minimum-weight-cap", 1, 16_777_216))
+    {
+        AllowsTrainingWithoutNoise = AllowsTrainingWithoutNoise(reader),
+        MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
+        MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
+        PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
+    };
+
+    private static ImmutableArray<T> Listed<T>(HoconReader reader, string key, Func<T, bool> isAllowed)
+        where T : struct, Enum
+    {
+        var names = Enum.GetValues<T>().Where(isAllowed).ToDictionary(Names.Of);
+        var values = new List<T>();
+        foreach (var name in reader.Texts(key))
+            if (names.TryGetValue(name, out var value))
+                values.Add(value);
+            else
+                reader.Report(
+                    FaultNumber.UnknownName,
+                        $"'{name}' is not an accepted value.", key,
+                            $"Accepted values: {string.Join(", ", names.Keys)}.");
+        return [.. values.Distinct().Order()];
+    }
+
+    private static ImmutableArray<Digest> Hashes(HoconReader reader, string key, string fix)
+    {
+        var hashes = ImmutableArray.CreateBuilder<Digest>();
+        foreach (var text in reader.Texts(key))
+            if (Digest.TryParse(text, out var hash))
+                hashes.Add(hash);
+            else
+                reader.Report(FaultNumber.ValueOutOfRange, $"'{text}' is not a SHA-256.", key, fix);
+        return hashes.ToImmutable();
+    }
+
+    private static PrivacyBudget Budget(HoconReader reader, string epsilon, string delta) =>
+        new(Checked(reader, epsilon, PrivacyRange.Epsilon), Checked(reader, delta, PrivacyRange.Delta));
+
+    private static double Checked(HoconReader reader, string key, Func<double, IEnumerable<Fault>> check)
+    {
+        var value = reader.Number(key, double.MinValue, double.MaxValue);
+        if (!reader.IsFaulty(key))
+            foreach (var fault in check(value))
+                reader.Report(fault.Number, fault.What, key, fault.Fix);
+        return value;
+    }
+}

@@ -1,0 +1,54 @@
+using System.Security.Cryptography;
+using System.Text;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>
+/// The secret key that decides which patients a hospital holds out. The file contains 64 hex digits. Like the privacy
+/// ledger, the key belongs to one patient population for all time. Back it up together with the ledger. No message and
+/// no log contains the key.
+/// </summary>
+public static class HoldoutKeyFile
+{
+    /// <summary>The path of the key file that belongs to a ledger.</summary>
+    public static string BesideLedger(string ledger) => ledger + ".holdout-key";
+
+    /// <summary>Draws a new key. No file holds it yet.</summary>
+    public static byte[] Draw() => RandomNumberGenerator.GetBytes(KeyedHoldout.KeyBytes);
+
+    /// <summary>
+    /// Writes the key and returns when it is on the disk. After a crash, the file is either complete or missing.
+    /// </summary>
+    /// <exception cref="IOException">The file exists, or cannot be written.</exception>
+    public static void Write(string path, byte[] key)
+    {
+        if (File.Exists(path))
+            throw new IOException("The file already holds a key.");
+        var line = Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key) + "\n");
+        PrivateFile.WriteAllBytes(path, line, isFlushed: true, overwrite: false);
+        FolderFlush.Of(path);
+    }
+
+    /// <exception cref="FaultException">FA-2041: the file cannot be read, or holds no key.</exception>
+    public static byte[] Read(string path)
+    {
+        try
+        {
+            PrivateFile.Make(path);
+            var text = File.ReadAllText(path).Trim();
+            if (text.Length == 2 * KeyedHoldout.KeyBytes && text.All(char.IsAsciiHexDigit))
+                return Convert.FromHexString(text);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(FaultNumber.HoldoutKeyMissing,
+                "The hospital's holdout key cannot be read.",
+                path, "Check that the user that runs the node may read the file."));
+        }
+        throw new FaultException(new Fault(FaultNumber.HoldoutKeyMissing,
+            "The file does not hold a holdout key.", path, "Restore the file from the backup of the ledger."));
+    }
+}

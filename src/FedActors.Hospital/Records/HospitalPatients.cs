@@ -1,0 +1,150 @@
+using System.Text.Json;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>
+/// The patients of a hospital's node. A small file in the node's data folder remembers their number and the holdout
+/// key's fingerprint from one start to the next.
+/// </summary>
+public sealed class HospitalPatients
+{
+    private const string KeyName = "holdout-key";
+    private const string MemoryName = "patients.json";
+
+    private readonly byte[] _key;
+    private readonly bool _isNewKey;
+
+    private HospitalPatients(LoadedTrainer loaded, byte[] key, bool isNewKey) =>
+        (Loaded, _key, _isNewKey) = (loaded, key, isNewKey);
+
+    public LoadedTrainer Loaded { get; }
+
+    /// <summary>Checks each dataset in the node file. Writes nothing.</summary>
+    /// <param name="isOnScreen">Whether a person reads the faults, so that they may quote the hospital's own
+    /// data.</param>
+    /// <param name="open">Opens the hospital's trainer.</param>
+    /// <param name="log">Receives log messages about the hospital's own programs.</param>
+    /// <exception cref="FaultException">The holdout key or a program has a fault.</exception>
+    public static HospitalPatients Load(
+        NodePlan plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
+    {
+        var key = KeyOf(plan, out var isNew);
+        var programs =
+            new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
+            {
+                ReadAgain = () => NodeFile.Read(plan.File).Hospital?.Trainers ?? [],
+                ProgramsAtOnce = plan.Hospital.ProgramsAtOnce,
+                ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
+            };
+        var datasets = plan.Hospital.Datasets
+            .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
+        return new HospitalPatients(open([.. datasets], programs, key, LocateSnapshots(plan)), key, isNew);
+    }
+
+    public static SnapshotFolder LocateSnapshots(NodePlan plan) =>
+        new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
+
+    /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
+    /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last
+    /// start.</exception>
+    public static byte[] ReadKey(NodePlan plan)
+    {
+        var key = KeyOf(plan, out var isNew);
+        if (isNew)
+            HoldoutKeyFile.Write(Path.Combine(plan.Data, KeyName), key);
+        return key;
+    }
+
+    /// <summary>Lets the node's next start accept another holdout key.</summary>
+    public static void ForgetKey(NodePlan plan) => File.Delete(Path.Combine(plan.Data, MemoryName));
+
+    /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>
+    /// <param name="folder">The node's data folder, which this process holds.</param>
+    /// <returns>One line for the hospital's own log.</returns>
+    /// <exception cref="FaultException">The folder cannot be written.</exception>
+    public string Remember(string folder)
+    {
+        var heldOut = Loaded.Datasets.Sum(dataset => dataset.HeldOut);
+        var all = heldOut + Loaded.Datasets.Sum(dataset => dataset.Trained);
+        var before = MemoryOf(folder);
+        var change = (all - before?.Patients) switch
+        {
+            null => "",
+            0 => ", as many as at the last start",
+            > 0 and var more => $", {more} more than at the last start",
+            var fewer => $", {-fewer} fewer than at the last start",
+        };
+        try
+        {
+            if (_isNewKey)
+                HoldoutKeyFile.Write(Path.Combine(folder, KeyName), _key);
+            PrivateFile.WriteAllText(Path.Combine(folder, MemoryName),
+                JsonSerializer.Serialize(new Memory(all, FingerprintOf(_key))));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+                $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
+                folder, "Set node.data to a folder that this user may write."));
+        }
+        return $"{all} patients are loaded{change}. {heldOut} of them are held out of training.";
+    }
+
+    // With another key, the hospital would train on patients that earlier models were tested on. So the node only draws
+    // a key at its first start, and only without a ledger. 'fedactors privacy create' makes the key that belongs to a
+    // ledger.
+    private static byte[] KeyOf(NodePlan plan, out bool isNew)
+    {
+        var (ledger, memory) = (plan.Hospital!.Privacy?.Ledger, MemoryOf(plan.Data));
+        var file = ledger is null ? Path.Combine(plan.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
+        var forget = memory?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
+        isNew = false;
+        if (File.Exists(file))
+        {
+            var key = HoldoutKeyFile.Read(file);
+            return memory?.Key is null || memory.Key == FingerprintOf(key) ? key : throw Missing(
+                "The holdout key differs from the key of the node's last start.",
+                $"Restore the earlier key from its backup. If that key is lost for good, keep the new one{forget}.");
+        }
+        isNew = ledger is null && memory?.Key is null;
+        if (isNew)
+            return HoldoutKeyFile.Draw();
+        throw Missing("The hospital's holdout key is missing.", ledger is not null && !File.Exists(ledger)
+            ? "Restore the ledger and the key from their backup. If no job has used these patients yet, run 'fedactors "
+                + "privacy create', which makes both files."
+            : "Restore the file from its backup. If these patients never had a key, or it is lost for good, run "
+                + $"'fedactors privacy holdout-key --file {file}'{forget}.");
+
+        FaultException Missing(string what, string fix) => new(new Fault(FaultNumber.HoldoutKeyMissing,
+            $"{what} With another key, the hospital would train on patients that earlier "
+                + "models were tested on.", file, fix));
+    }
+
+    private static string FingerprintOf(byte[] key) => Digest.Of(key).ToString()[..16];
+
+    private static Memory? MemoryOf(string folder)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<Memory>(File.ReadAllText(Path.Combine(folder, MemoryName)));
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            // The file may have held a key's fingerprint. So only a person may decide to use another key.
+            return new Memory(null, "unknown");
+        }
+    }
+
+    /// <param name="Patients">The number of patients at the last start; null if unknown.</param>
+    /// <param name="Key">The fingerprint of the last holdout key; null if there never was one.</param>
+    private sealed record Memory(int? Patients, string? Key);
+}

@@ -1,0 +1,103 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>
+/// The release record in a hospital's data folder: <c>releases.jsonl</c> and <c>releases.head</c>. The node's trainers
+/// and the officer's command line write it. Any number of threads and processes may use it at once.
+/// </summary>
+public sealed class ReleaseFile : IReleaseRecord
+{
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        RespectRequiredConstructorParameters = true,
+        RespectNullableAnnotations = true,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
+    };
+
+    private readonly string _folder;
+    private readonly TimeProvider _clock;
+    private readonly AppendOnlyFile<ReleaseEntry> _file;
+
+    /// <param name="folder">The node's data folder.</param>
+    public ReleaseFile(string folder, TimeProvider clock)
+    {
+        _folder = folder;
+        _clock = clock;
+        _file = new AppendOnlyFile<ReleaseEntry>(folder, "releases", Json);
+    }
+
+    /// <summary>The file of the lines.</summary>
+    public string LinesPath => _file.LinesPath;
+
+    /// <summary>The file of the <see cref="FileHead"/>.</summary>
+    public string HeadPath => _file.HeadPath;
+
+    /// <inheritdoc cref="AppendOnlyFile{T}.WriteLine"/>
+    internal Action<Stream, byte[]> WriteLine
+    {
+        init => _file.WriteLine = value;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>Begins a record if the folder has none.</remarks>
+    public void Check() => Use("written", _file.Check);
+
+    /// <inheritdoc/>
+    public Digest Append(ReleaseEntry entry) => Use("written", () => _file.Append(_clock.GetUtcNow(), entry)).Link;
+
+    /// <summary>Records that a snapshot is deleted. Call this before the deletion.</summary>
+    /// <param name="officer">Empty if the node deletes the snapshot by itself.</param>
+    /// <exception cref="FaultException">FA-8200, FA-8201: the entry was not written.</exception>
+    public void RecordDeletion(string study, Digest snapshot, string reason, string officer) =>
+        Append(ReleaseEntry.DescribeDeletion(study, snapshot, reason, officer));
+
+    /// <summary>Checks all lines, and passes on each sound one in order. Writers go on meanwhile.</summary>
+    /// <exception cref="FaultException">FA-8201: the record was changed. FA-8200: it cannot be read.</exception>
+    public FileHead Verify(Action<LinkedLine<ReleaseEntry>> visit)
+    {
+        if (HasNodeRun() && !File.Exists(HeadPath))
+            throw Damaged("The file releases.head is missing.");
+        return Use("read", () => _file.Read(after: default, visit));
+    }
+
+    /// <summary>Checks the record, and copies it into another folder. Writers go on meanwhile.</summary>
+    /// <inheritdoc cref="Verify" path="/exception"/>
+    /// <exception cref="IOException">The copy cannot be written.</exception>
+    internal void CopyTo(ReleaseFile copy) => _file.CopyTo(copy._file, Verify(_ => { }));
+
+    private FileHead Use(string verb, Func<FileHead> use)
+    {
+        try
+        {
+            return use();
+        }
+        catch (InvalidDataException e)
+        {
+            throw Damaged(e.Message);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Unavailable(verb, e);
+        }
+    }
+
+    // A node begins its record at each start.
+    private bool HasNodeRun() => File.Exists(Path.Combine(_folder, "state.db"));
+
+    private FaultException Damaged(string what) => new(ExitCode.VerificationFailed, new Fault(
+        FaultNumber.ReleaseRecordDamaged, $"The release record is damaged. {what}", LinesPath,
+        "Tell the data officer, and compare the record with a backup. To begin a new record, move releases.jsonl and "
+            + "releases.head to an archive. The node needs no restart."));
+
+    private FaultException Unavailable(string verb, Exception cause) => new(ExitCode.Failed, new Fault(
+        FaultNumber.ReleaseNotRecorded, $"The release record cannot be {verb}: {cause.Message.TrimEnd('.')}.",
+        LinesPath, "Free some disk space, and check that this user may use the node's data folder."));
+}

@@ -1,0 +1,41 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>Remembers the node file that a node has started with. So <c>doctor</c> can tell which changes the running
+/// node does not use yet.</summary>
+public static class StartedSettings
+{
+    private const string FileName = "node.started.conf";
+
+    // A running hospital reads these again whenever it needs them.
+    private static readonly string[] Followed = ["node.hospital.datasets", "node.hospital.opted-out"];
+
+    public static void Remember(NodePlan plan)
+    {
+        try
+        {
+            PrivateFile.WriteAllText(Path.Combine(plan.Data, FileName), File.ReadAllText(plan.File));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A full disk must not keep a node from starting. The doctor reports the disk.
+        }
+    }
+
+    /// <summary>The keys whose new values count only after a restart, sorted.</summary>
+    /// <exception cref="FaultException">One of the two files cannot be read.</exception>
+    public static IEnumerable<string> ListUnusedChanges(NodePlan plan)
+    {
+        var started = NodeFile.ListSettings(Path.Combine(plan.Data, FileName));
+        var now = NodeFile.ListSettings(plan.File);
+        var changed = started.Except(now).Concat(now.Except(started)).Select(setting => setting.Key).Distinct();
+        return changed.Where(key => !IsFollowed(key)).Order(StringComparer.Ordinal);
+    }
+
+    private static bool IsFollowed(string key) =>
+        Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
+        || key.Split('.') is ["node", "hospital", "trainers", _, "sha256" or "start"];
+}

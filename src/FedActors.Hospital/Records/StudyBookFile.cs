@@ -1,0 +1,153 @@
+using System.Text.Json;
+using FedActors.Actors.Storage;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+
+namespace FedActors.Hospital.Records;
+
+//  Book of studies
+//      The folder "studies" holds the append-only file "book", with one line for each event.
+//  Writers:  the node, and the officer's commands. Each holds the folder's lock from its decision to its line.
+//  Readers:  look whether the file has grown, which costs one system call. So the node can look before every message,
+//            and a decision counts at once, without a restart.
+
+/// <summary>The <see cref="StudyBook"/> in a hospital's data folder.</summary>
+public sealed class StudyBookFile : IStoredBook
+{
+    private static readonly JsonSerializerOptions Json = new(StudyJson.Options) { WriteIndented = false };
+
+    private readonly string _data;
+    private readonly string _folder;
+    private readonly AppendOnlyFile<StudyEvent> _file;
+    private readonly Lock _reading = new();
+    private readonly Lock _writing = new();
+    private StudyBook _sound = StudyBook.Empty;
+    private StudyBook? _damaged;
+    private FileHead _head;
+    private bool _wasSound;
+
+    /// <param name="data">The node's data folder.</param>
+    public StudyBookFile(string data)
+    {
+        _data = data;
+        _folder = Path.Combine(data, "studies");
+        _file = new AppendOnlyFile<StudyEvent>(_folder, "book", Json);
+    }
+
+    public StudyBook Read()
+    {
+        lock (_reading)
+        {
+            if (_wasSound && _file.CountBytes() == _head.Bytes)
+                return _sound;
+            var damage = Follow();
+            _wasSound = damage is null;
+            if (damage is null)
+                return _sound;
+            if (_damaged?.Damage != damage)
+                _damaged = _sound with { Damage = damage };
+            return _damaged;
+        }
+    }
+
+    /// <summary>As <see cref="Read"/>, for a command.</summary>
+    /// <exception cref="FaultException">FA-8111: the book is damaged.</exception>
+    public StudyBook ReadOrThrow()
+    {
+        var book = Read();
+        return book.Damage is null ? book : throw new FaultException(ExitCode.Failed, book.Damage);
+    }
+
+    public void Write(Func<StudyBook, StudyEvent?> decide)
+    {
+        try
+        {
+            lock (_writing)
+            {
+                PrivateFile.MakeFolder(_folder);
+                using var held = FolderLock.WaitFor(_folder);
+                var book = ReadOrThrow();
+                if (decide(book) is not { } @event)
+                    return;
+                // An event that cannot be read back would stop the hospital for good.
+                var text = JsonSerializer.Serialize(@event, Json);
+                _ = book.Apply(JsonSerializer.Deserialize<StudyEvent>(text, Json)!);
+                _file.Append(@event.At, @event);
+                FolderFlush.Of(_folder);
+            }
+        }
+        catch (InvalidDataException e)
+        {
+            throw new FaultException(ExitCode.Failed, DescribeDamage(e.Message));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.StudyBookUnusable,
+                $"The decision cannot be written: {e.Message.TrimEnd('.')}.", _folder,
+                "Run the command as the user that runs the node. Check the free space on this disk."));
+        }
+    }
+
+    /// <summary>Copies the book as it is now into an empty one. Writers go on meanwhile.</summary>
+    /// <exception cref="FaultException">FA-8111: the book is damaged.</exception>
+    /// <exception cref="IOException">The copy cannot be written.</exception>
+    internal void CopyTo(StudyBookFile copy)
+    {
+        lock (_reading)
+        {
+            ReadOrThrow();
+            PrivateFile.MakeFolder(copy._folder);
+            _file.CopyTo(copy._file, _head);
+        }
+    }
+
+    // Applies the new events. Returns why the next one cannot be read; null if there is no further one.
+    private Fault? Follow()
+    {
+        try
+        {
+            if (HasEventFiles())
+                return Describe("It is of an earlier version.", "Use the version that wrote it.");
+            _file.Read(_head, Apply);
+            return null;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return Describe(
+                "This user may not read it.", $"Give the node's user all of its data: chown -R USER {_data}");
+        }
+        catch (InvalidDataException e)
+        {
+            return DescribeDamage(e.Message);
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException or ArgumentException or FormatException)
+        {
+            return DescribeDamage("A file is damaged, or of another version.");
+        }
+    }
+
+    private void Apply(LinkedLine<StudyEvent> line)
+    {
+        _sound = _sound.Apply(line.Entry);
+        _head = line.Head;
+    }
+
+    // Earlier versions wrote one file for each event. Such a book must not pass as empty, and neither must a folder
+    // that this user may not list.
+    private bool HasEventFiles()
+    {
+        try
+        {
+            return Directory.EnumerateFiles(_folder, "*.json").Any();
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return false;
+        }
+    }
+
+    private Fault DescribeDamage(string what) => Describe(what, "Restore it from a backup.");
+
+    private Fault Describe(string what, string fix) => new(FaultNumber.StudyBookUnusable,
+        $"The book of studies cannot be read, so nothing leaves this hospital. {what}", _file.LinesPath, fix);
+}

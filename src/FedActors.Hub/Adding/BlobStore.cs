@@ -1,0 +1,204 @@
+using System.Data;
+using System.Data.Common;
+using System.Runtime.InteropServices;
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Identity;
+using static FedActors.Core.Hub.BlobProtocol;
+
+namespace FedActors.Hub.Adding;
+
+/// <summary>
+/// Stores models and running sums by their SHA-256, in the journal's database. The actor has its own dispatcher,
+/// because it waits for the disk. A blob lies in rows of one megabyte, because a database copies a whole row several
+/// times. Parent: none. Children: none.
+/// </summary>
+public sealed class BlobStore : ReceiveActor
+{
+    private const int PartBytes = 1 << 20;
+
+    private readonly StateDatabase _database;
+    private readonly StorageTrouble _storage = StorageTrouble.Of(Context.System);
+
+    // The connection stays open, because closing it would delete a database in memory.
+    private DbConnection? _connection;
+
+    // SQLite allows one writer at a time. A journal that finds the database busy waits 150 ms before it tries again. A
+    // deletion is never urgent, so it waits until this store writes anyway.
+    private readonly HashSet<Remove> _unneeded = [];
+
+    public BlobStore(StateDatabase database)
+    {
+        _database = database;
+        Receive<Put>(put => Store(put.Name, put.Models,
+            new MemoryStream(ImmutableCollectionsMarshal.AsArray(put.Bytes)!, writable: false)));
+        Receive<PutFile>(put => Store(put.Name, put.Models, put.Content));
+        Receive<Get>(get => Try(get.Name, isWrite: false, connection =>
+            Read(connection, get.Name) is { } bytes && Digest.Of(bytes) == get.Name
+                ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
+                : new Missing(get.Name)));
+        Receive<Prune>(FreeSpace);
+        Receive<Remove>(remove => _unneeded.Add(remove));
+    }
+
+    public static Props Props(StateDatabase database) =>
+        Akka.Actor.Props.Create<BlobStore>(database).WithDispatcher("fedactors.storage-dispatcher");
+
+    protected override void PostStop()
+    {
+        using var connection = _connection;
+        if (_unneeded.Count == 0 || connection is not { State: ConnectionState.Open })
+            return;
+        try
+        {
+            using var transaction = connection.BeginTransaction();
+            DeleteUnneeded(connection);
+            transaction.Commit();
+        }
+        catch (DbException)
+        {
+            // The blobs only take space.
+        }
+    }
+
+    private void Store(Digest name, OwnedBlobs? models, Stream content) => Try(name, isWrite: true, connection =>
+    {
+        using var transaction = connection.BeginTransaction();
+        DeleteUnneeded(connection);
+        // Delete first, so that the new blob can use the space of the old ones.
+        if (models is not null)
+            AddModel(connection, models, name);
+        Insert(connection, name, content);
+        transaction.Commit();
+        _unneeded.Clear();
+        return new Stored(name);
+    });
+
+    private static void Insert(DbConnection connection, Digest name, Stream content)
+    {
+        var parts = Math.Max(1, (content.Length + PartBytes - 1) / PartBytes);
+        byte[] buffer = [];
+        for (var part = 0; part < parts; part++)
+        {
+            var length = Math.Min(PartBytes, content.Length - content.Position);
+            if (buffer.Length != length)
+                buffer = new byte[length];
+            content.ReadExactly(buffer);
+            connection.Execute(
+                "INSERT INTO blobs (sha256, part, bytes) VALUES (@name, @part, @bytes) ON CONFLICT DO NOTHING",
+                ("@name", name), ("@part", part), ("@bytes", buffer));
+        }
+    }
+
+    // Null if there is no such blob. The caller checks the hash.
+    private static byte[]? Read(DbConnection connection, Digest name)
+    {
+        using var measure =
+            connection.Command("SELECT sum(length(bytes)) FROM blobs WHERE sha256 = @name", ("@name", name));
+        if (measure.ExecuteScalar() is not long length || length > Array.MaxLength)
+            return null;
+        UpdateBuffers.Settle(length);
+        var bytes = new byte[length];
+        using var command =
+            connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name ORDER BY part", ("@name", name));
+        using var rows = command.ExecuteReader();
+        var rest = bytes.AsSpan();
+        while (rows.Read())
+        {
+            if (rows.GetValue(0) is not byte[] part || !part.AsSpan().TryCopyTo(rest))
+                return null;
+            rest = rest[part.Length..];
+        }
+        return bytes;
+    }
+
+    private void FreeSpace(Prune prune)
+    {
+        try
+        {
+            var connection = Connect();
+            using (var transaction = connection.BeginTransaction())
+            {
+                DeleteUnneeded(connection);
+                foreach (var owner in prune.Owners)
+                    DeleteOtherModels(connection, owner);
+                transaction.Commit();
+            }
+            _unneeded.Clear();
+            _database.Shrink(connection);
+        }
+        catch (DbException e)
+        {
+            Context.GetLogger().Warning("Old models could not be deleted, and still take space: {Reason}", e.Message);
+        }
+    }
+
+    private DbConnection Connect()
+    {
+        if (_connection is { State: ConnectionState.Open })
+            return _connection;
+        _connection?.Dispose();
+        return _connection = _database.Connect();
+    }
+
+    private void DeleteUnneeded(DbConnection connection)
+    {
+        foreach (var (journal, name) in _unneeded)
+            Delete(connection, journal, $"{name}");
+    }
+
+    // Another job may have the same bytes.
+    private static void Delete(DbConnection connection, string journal, string name)
+    {
+        connection.Execute("DELETE FROM models WHERE journal = @journal AND sha256 = @name",
+            ("@journal", journal), ("@name", name));
+        connection.Execute("DELETE FROM blobs WHERE sha256 = @name "
+            + "AND NOT EXISTS (SELECT 1 FROM models WHERE models.sha256 = blobs.sha256)", ("@name", name));
+    }
+
+    private void Try(Digest name, bool isWrite, Func<DbConnection, object> work)
+    {
+        try
+        {
+            var answer = work(Connect());
+            // Note the success before answering. Else the note could erase a failure of the sender's next write.
+            if (isWrite)
+                _storage.EndWithWrite();
+            else
+                _storage.EndWithRead();
+            Sender.Tell(answer);
+        }
+        catch (DbException e)
+        {
+            _storage.Begin(e);
+            Sender.Tell(new Failed(name, e.Message));
+            FormerLeader.EndsAt(e, Context.System);
+        }
+        // The requester closes its file if it has waited too long.
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            Sender.Tell(new Failed(name, e.Message));
+        }
+    }
+
+    // This runs in the same transaction as the write to the blobs. So a server that refuses a former leader's write
+    // also refuses this one.
+    private static void AddModel(DbConnection connection, OwnedBlobs models, Digest newest)
+    {
+        connection.Execute("INSERT INTO models (journal, sha256) VALUES (@journal, @name) ON CONFLICT DO NOTHING",
+            ("@journal", models.Journal), ("@name", newest));
+        DeleteOtherModels(connection, models with { Needed = models.Needed.Add(newest) });
+    }
+
+    private static void DeleteOtherModels(DbConnection connection, OwnedBlobs models)
+    {
+        using var command =
+            connection.Command("SELECT sha256 FROM models WHERE journal = @journal", ("@journal", models.Journal));
+        string[] kept;
+        using (var rows = command.ExecuteReader())
+            kept = [.. rows.Cast<IDataRecord>().Select(row => row.GetString(0))];
+        foreach (var name in kept.Except(models.Needed.Select(needed => $"{needed}")))
+            Delete(connection, models.Journal, name);
+    }
+}

@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Api;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>The hub's side of <c>audit verify</c>.</summary>
+internal static class AuditCommands
+{
+    // Without a name, all jobs are checked. The document's first fields describe the job of the link, else the default.
+    public static async Task<OperatorReply> VerifyAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
+    {
+        Digest link = default;
+        if (request.Link is not null && !Digest.TryParse(request.Link, out link))
+            throw new FaultException(new Fault(FaultNumber.Usage, $"'{request.Link}' is not a link.", "--link",
+                "Write the 64 hex digits that 'audit verify' printed."));
+        var chosen = await hub.JobAsync(request.Job, cancel);
+        var audits = new List<JobAudit>();
+        foreach (var job in request.Job is null ? (await hub.ViewAsync(cancel)).Jobs : [chosen])
+        {
+            try
+            {
+                audits.Add(await AuditJobAsync(hub, job.Job.Name, cancel));
+            }
+            // A job that waits for its approvals has no journal yet.
+            catch (FaultException e) when (e.Faults[0].Number == FaultNumber.NothingCommitted && request.Job is null)
+            {
+            }
+        }
+        if (audits.Count == 0)
+            throw new FaultException(ExitCode.NotReady, new Fault(
+                FaultNumber.NothingCommitted, "No job has begun yet.", "", "Try again after a job has started."));
+        var main = audits.Find(audit => audit.Job == chosen.Job.Name) ?? audits[^1];
+        if (request.Link is not null)
+            main = audits.Find(audit => audit.Links.Contains(link)) ?? throw DescribeMissingLink(request);
+        var lines = audits.SelectMany(audit => audit.Describe()).ToList();
+        int? noted = request.Link is null ? null : main.Links.IndexOf(link);
+        if (noted is not null)
+            lines.Add($"The given link matches: the journal of job {main.Job} is unchanged up to round {noted}.");
+        lines.Add("Save each link where the hub's operators cannot change it. Compare it later with "
+            + "'audit verify --link'.");
+        var (name, verified, rounds, newest) = main.Summarise();
+        var journals = audits.Select(audit => audit.Summarise());
+        var document = new AuditReport(name, verified, rounds, newest, noted, [.. journals]);
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancel)
+    {
+        var audited = await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditWanted(job), cancel);
+        var hasModel = (await hub.RecordsAsync(job, cancel)).Committed.Any(record => record.Iteration > 0);
+        if (hasModel)
+            await hub.ReadModelAsync(job, cancel);
+        return new JobAudit(job, audited.Links, hasModel);
+    }
+
+    private static FaultException DescribeMissingLink(VerifyAudit request)
+    {
+        var what = request.Job is null
+            ? "No job's journal contains this link."
+            : $"The journal of job '{request.Job}' does not contain this link.";
+        var owner = request.Job is null ? "hub" : "job";
+        return new FaultException(ExitCode.VerificationFailed, new Fault(
+            FaultNumber.JournalAltered, what, request.Link!,
+            $"Either the journal was altered after the link was printed, or the link belongs to another {owner}. "
+                + "Compare the journal with a backup."));
+    }
+
+    /// <param name="Links">The link before the first round, and one for each committed round.</param>
+    private sealed record JobAudit(string Job, ImmutableArray<Digest> Links, bool HasModel)
+    {
+        public string[] Describe()
+        {
+            var model = HasModel ? " and the newest model" : "";
+            return [$"Job {Job}: all {Links.Length - 1} committed rounds{model} are unaltered.", $"Link {Links[^1]}"];
+        }
+
+        public AuditReport.Journal Summarise() => new(Job, Verified: true, Links.Length - 1, $"{Links[^1]}");
+    }
+}

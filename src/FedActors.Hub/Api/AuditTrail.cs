@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using System.Data.Common;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>One command of one person.</summary>
+/// <param name="Object">The command's arguments.</param>
+/// <param name="Outcome"><c>accepted</c>, or <c>refused</c> with the fault's number. <c>begun</c> if the hub has not
+/// learned the outcome: the command may have taken effect.</param>
+public sealed record TrailEntry(
+    DateTimeOffset At, string Person, string Role, string Command, string Object, string Outcome)
+{
+    /// <summary>Identifies the entry.</summary>
+    public string Id { get; init; } = $"{Guid.NewGuid():N}";
+}
+
+/// <summary>
+/// Who did what, in the hub's database. Every node of the hub writes here, whether it leads or not. Each method blocks,
+/// and throws <see cref="DbException"/> if the database fails.
+/// </summary>
+public sealed class AuditTrail(StateDatabase database)
+{
+    /// <summary>Adds an entry. If the entry is known, records its outcome.</summary>
+    public void Write(TrailEntry entry)
+    {
+        using var connection = Connect();
+        connection.Execute(
+            "INSERT INTO audit_trail VALUES (@id, @ticks, @person, @role, @command, @object, @outcome) "
+                + "ON CONFLICT (id) DO UPDATE SET object = @object, outcome = @outcome",
+            ("id", entry.Id), ("ticks", entry.At.UtcTicks), ("person", entry.Person), ("role", entry.Role),
+            ("command", entry.Command), ("object", entry.Object), ("outcome", entry.Outcome));
+    }
+
+    /// <summary>The entries from a time on, oldest first.</summary>
+    /// <param name="person">Null for all people.</param>
+    public ImmutableArray<TrailEntry> List(DateTimeOffset since, string? person)
+    {
+        using var connection = Connect();
+        using var command = connection.Command(
+            "SELECT ticks, person, role, command, object, outcome, id FROM audit_trail "
+                + "WHERE ticks >= @since AND (@person = '' OR person = @person) ORDER BY ticks, id",
+            ("since", since.UtcTicks), ("person", person ?? ""));
+        using var rows = command.ExecuteReader();
+        var entries = new List<TrailEntry>();
+        while (rows.Read())
+        {
+            var at = new DateTimeOffset(rows.GetInt64(0), TimeSpan.Zero);
+            var entry = new TrailEntry(
+                at, rows.GetString(1), rows.GetString(2), rows.GetString(3), rows.GetString(4), rows.GetString(5));
+            entries.Add(entry with { Id = rows.GetString(6) });
+        }
+        return [.. entries];
+    }
+
+    private DbConnection Connect() => database.Connect(
+        "CREATE TABLE IF NOT EXISTS audit_trail (id TEXT PRIMARY KEY, ticks BIGINT NOT NULL, person TEXT NOT NULL, "
+        + "role TEXT NOT NULL, command TEXT NOT NULL, object TEXT NOT NULL, outcome TEXT NOT NULL)");
+}

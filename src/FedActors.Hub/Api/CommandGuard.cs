@@ -1,0 +1,188 @@
+using System.Collections.Immutable;
+using System.Data.Common;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using FedActors.Actors.Api;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>What a caller wants to do at the hub.</summary>
+/// <param name="Command">Such as <c>job abort</c>.</param>
+/// <param name="Object">What the command acts on.</param>
+/// <param name="Roles">Who may do it.</param>
+/// <param name="IsJournaled">Whether it changes or exports something. Otherwise only a refusal is journaled.</param>
+public sealed record HubAction(string Command, string Object, ImmutableArray<Role> Roles, bool IsJournaled);
+
+/// <summary>
+/// Every command passes here, whichever way it reaches the hub. The guard checks the caller's role and writes the
+/// <see cref="AuditTrail"/>. A change or an export is journaled before it runs, and its outcome before the answer.
+/// </summary>
+public static class CommandGuard
+{
+    private const int LongestValue = 200;
+
+    /// <summary>Does one action for <see cref="OperatorHub.Caller"/>.</summary>
+    /// <param name="describe">Returns what the result adds to the action's object.</param>
+    /// <exception cref="FaultException">FA-7206: the caller's role may not do this. FA-7098: the trail cannot be
+    /// written. Or the action's own fault.</exception>
+    public static async Task<T> RunAsync<T>(
+        OperatorHub hub, HubAction action, Func<Task<T>> run, Func<T, string>? describe = null)
+    {
+        var caller = hub.Caller;
+        var entry = new TrailEntry(hub.Clock.GetUtcNow(), caller.Name, Names.Of(caller.Role), action.Command,
+            PeerText.Safe(action.Object), "begun");
+        if (FindRefusal(hub, action) is { } refusal)
+        {
+            await AddAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
+            throw new FaultException(ExitCode.Refused, refusal);
+        }
+        if (action.IsJournaled)
+            await AddAsync(hub, entry);
+        T result;
+        try
+        {
+            result = await run();
+        }
+        catch (FaultException refused) when (IsOutcome(refused, action))
+        {
+            var outcome = entry with { Outcome = $"refused {refused.Faults[0].Code}" };
+            await (action.IsJournaled ? WriteAsync(hub, outcome) : AddAsync(hub, outcome));
+            throw;
+        }
+        if (action.IsJournaled)
+        {
+            var complete = $"{PeerText.Safe(describe?.Invoke(result) ?? "")} {entry.Object}".Trim();
+            await WriteAsync(hub, entry with { Object = complete, Outcome = "accepted" });
+        }
+        return result;
+    }
+
+    /// <summary>Runs a command. Its first reply, or its fault, is the outcome.</summary>
+    internal static async IAsyncEnumerable<OperatorReply> RunAsync(
+        OperatorHub hub, OperatorCommand command, OperatorRequest request,
+        Func<IAsyncEnumerable<OperatorReply>> handle, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var action = new HubAction($"{command.Group} {command.Name}", DescribeArguments(command, request),
+            command.Roles, command.IsChange || command.IsExport);
+        IAsyncEnumerator<OperatorReply>? replies = null;
+        try
+        {
+            yield return await RunAsync(hub, action, StartAsync, reply => NameSubject(reply, action));
+            while (await replies!.MoveNextAsync())
+                yield return replies.Current;
+        }
+        finally
+        {
+            if (replies is not null)
+                await replies.DisposeAsync();
+        }
+
+        async Task<OperatorReply> StartAsync()
+        {
+            replies = handle().GetAsyncEnumerator(cancel);
+            await replies.MoveNextAsync();
+            return replies.Current;
+        }
+    }
+
+    /// <summary>Runs a call that blocks on the hub's database.</summary>
+    /// <exception cref="FaultException">FA-7098: the database has failed, or does not answer.</exception>
+    internal static async Task<T> UseDatabaseAsync<T>(OperatorHub hub, Func<T> call)
+    {
+        try
+        {
+            return await Task.Run(call).WaitAsync(OperatorHub.Patience);
+        }
+        catch (Exception e) when (e is DbException or TimeoutException)
+        {
+            var trouble = hub.Storage();
+            throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.HubNotReady,
+                $"The hub does not answer. {trouble?.What ?? "Its database cannot be used."}", "node.storage",
+                trouble?.Fix ?? "Check that the database runs and has free space. Then try again."));
+        }
+    }
+
+    private static Fault? FindRefusal(OperatorHub hub, HubAction action)
+    {
+        var caller = hub.Caller;
+        if (!action.Roles.Contains(caller.Role))
+            return new Fault(FaultNumber.RoleRefused,
+                $"The role {Names.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
+                $"Use the identity of a person with one of these roles: {ListRoles(action)}.");
+        // An expired file may still name a revoked person. People can then only help to replace the file.
+        if (caller == Caller.Machine || action.Command.StartsWith("members ", StringComparison.Ordinal))
+            return null;
+        return hub.Identity?.Members.CheckExpiry(hub.Clock.GetUtcNow());
+    }
+
+    private static string ListRoles(HubAction action) => string.Join(", ", action.Roles.Select(Names.Of));
+
+    // If the hub did not answer in time, a change may still take effect. Its entry stays "begun".
+    private static bool IsOutcome(FaultException refused, HubAction action)
+    {
+        if (refused.Faults[0].Number == FaultNumber.NodeNotLeading)
+            return action.IsJournaled;
+        return refused.Faults[0].Number != FaultNumber.HubNotReady;
+    }
+
+    // A person who floods the trail gets one last entry, and then only refusals until the hour ends.
+    private static async Task AddAsync(OperatorHub hub, TrailEntry entry)
+    {
+        var count = hub.Caller == Caller.Machine ? 0 : hub.CountEntry(entry);
+        if (PersonQuota.CheckTrail(entry.Person, count) is not { } fault)
+        {
+            await WriteAsync(hub, entry);
+            return;
+        }
+        if (count == PersonQuota.MostEntriesInHour + 1)
+            await WriteAsync(hub, entry with { Outcome = $"refused {fault.Code}" });
+        throw new FaultException(ExitCode.Refused, fault);
+    }
+
+    private static async Task WriteAsync(OperatorHub hub, TrailEntry entry)
+    {
+        if (hub.Trail is not { } trail)
+            return;
+        await UseDatabaseAsync(hub, () =>
+        {
+            trail.Write(entry);
+            return entry;
+        });
+    }
+
+    // A long value, such as the text of a file, appears as the beginning of its hash.
+    private static string DescribeArguments(OperatorCommand command, OperatorRequest request)
+    {
+        var values = JsonSerializer.SerializeToNode(request, command.RequestType, JsonSerializerOptions.Web)!;
+        var parts = new List<string>();
+        foreach (var (name, value) in values.AsObject())
+        {
+            var text = $"{value}";
+            if (text.Length > LongestValue || text.Contains('\n'))
+                text = $"sha256:{Digest.Of(Encoding.UTF8.GetBytes(text)).ToString()[..16]}";
+            if (text.Length > 0)
+                parts.Add($"{name}={text}");
+        }
+        return string.Join(' ', parts);
+    }
+
+    // Only the hub's answer names the job or the study in a submitted file.
+    private static string NameSubject(OperatorReply reply, HubAction action)
+    {
+        if (action.Object.StartsWith("name=", StringComparison.Ordinal))
+            return "";
+        return reply.Document switch
+        {
+            StudyDetails study => $"study={study.Name}",
+            JobAccepted accepted => $"job={accepted.Job}",
+            MembersPushed pushed => $"version={pushed.Version}",
+            _ => "",
+        };
+    }
+}

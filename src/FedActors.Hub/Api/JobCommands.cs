@@ -1,0 +1,235 @@
+using System.Globalization;
+using FedActors.Actors.Api;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using static FedActors.Actors.Operations.Palette.Replies;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>The hub's commands that submit, show and change jobs.</summary>
+public static class JobCommands
+{
+    internal static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    internal static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
+    {
+        var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
+        var submit = new SchedulerProtocol.Submit(signed, PeerText.Safe(request.FilePath))
+        {
+            WithWeights = request.WithWeights,
+        };
+        await hub.ReadAheadAsync((reader, view) => ReadJob(reader, view, submit), cancel);
+        var accepted = await hub.AskAsync<SchedulerProtocol.Accepted>(submit, cancel);
+        var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
+        if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
+            await ThrowIfFailedAsync(hub, accepted.Job, cancel);
+        var document = new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice)
+        {
+            AwaitsWeights = awaitsWeights,
+        };
+        if (!accepted.WasNew && !awaitsWeights)
+            return new OperatorReply(document, $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
+        var notice = accepted.Notice is null ? "" : $" {accepted.Notice}";
+        return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
+    }
+
+    private static void ReadJob(RequestReader reader, SchedulerProtocol.View view, SchedulerProtocol.Submit submit)
+    {
+        if (view.Studies.FirstOrDefault(study => study.Hash == submit.Job.Study) is { } own)
+            reader.Read(own, submit.Job, submit.Where);
+    }
+
+    // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
+    private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
+    {
+        for (var look = 0; look < 4; look++)
+        {
+            var job = await hub.JobAsync(name, cancel);
+            if (job.Stage == JobStage.Failed)
+                throw new FaultException(Describe(job, "").ChooseExitCode(), new Fault(FaultNumber.JobFailed,
+                    $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
+                    "Correct the cause. Then submit the job again, under another name if the message asks for one."));
+            if (job.Stage != JobStage.Waiting)
+                return;
+            await Task.Delay(PollInterval, hub.Clock, cancel);
+        }
+    }
+
+    internal static async Task<OperatorReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
+    {
+        var job = await FindNameAsync(hub, request.Name, cancel);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)),
+            changed: $"Job '{job}' will end. If a round is open, the hub closes this round first.",
+            unchanged: $"Job '{job}' has already ended or is about to end. Nothing was changed.", cancel);
+    }
+
+    internal static async Task<OperatorReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
+    {
+        var job = await FindNameAsync(hub, request.Name, cancel);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)),
+            changed: $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
+            unchanged: $"Job '{job}' is already paused. Nothing was changed.", cancel);
+    }
+
+    internal static async Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
+    {
+        var job = await FindNameAsync(hub, request.Name, cancel);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job),
+            changed: $"Job '{job}' is resumed.", unchanged: $"Job '{job}' is not paused. Nothing was changed.", cancel);
+    }
+
+    // Returns the job's full name. Only the jobs that the caller may see are searched.
+    private static async Task<string> FindNameAsync(OperatorHub hub, string name, CancellationToken cancel) =>
+        (await hub.JobAsync(name, cancel)).Job.Name;
+
+    internal static async Task<OperatorReply> ListAsync(OperatorHub hub, ListJobs request, CancellationToken cancel)
+    {
+        var view = await hub.ViewAsync(cancel);
+        var jobs = view.Jobs;
+        var storage = hub.Storage();
+        var now = hub.Clock.GetUtcNow();
+        var table = TextTable.Of(
+            ["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
+        [
+            job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), FormatTime(job.Job.SubmittedAt),
+            job.Job.Signed.Author, Explain(job),
+        ]));
+        var listing = new JobListing([.. jobs.Select(job => Describe(job, Explain(job)))]);
+        return new OperatorReply(listing, jobs.IsEmpty ? "There is no job." : table);
+
+        string Explain(SchedulerProtocol.JobView job) => RoundReport.Reason(view, job, storage);
+    }
+
+    private static string DescribeMethod(JobPlan plan)
+    {
+        if (plan.IsSum)
+            return $"Analysis: {plan.Analysis}";
+        if (plan.IsExactFit)
+            return "An exact fit, with all of its hospitals in each round";
+        return $"{plan.LastRound} rounds of {Names.Of(plan.Training.Algorithm)}, at least {plan.Cohort.Minimum} "
+            + "hospitals in each";
+    }
+
+    internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(request.Name, cancel);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var reason = RoundReport.Reason(await hub.ViewAsync(cancel), job, hub.Storage());
+        var lines = new List<string>
+        {
+            $"Job {job.Job.Name}: {Word(job.Stage)}",
+            $"Submitted {FormatTime(job.Job.SubmittedAt)} by {job.Job.Signed.Author}",
+        };
+        if (reason.Length > 0)
+            lines.Insert(1, reason);
+        if (job.Plan is { } plan)
+            lines.AddRange(
+            [
+                DescribeMethod(plan),
+                $"Secure sums: {(plan.SecureAggregation.Enabled ? "on" : "off: the hub can read every update")}",
+                $"Privacy: {Names.Of(plan.Privacy.Mode)}",
+                $"Plan hash {PlanHash.Of(plan)}",
+            ]);
+        lines.Add(
+            $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
+        if (records.Committed.Any(record => record.Iteration > 0))
+            lines.Add($"Newest model: {records.Committed[^1].Model}");
+        var trained = RoundRecord.ListIterations(records.Committed);
+        var result = await JobResults.DescribeAsync(hub, job, records.Committed, cancel);
+        var round = result?.KeptRound ?? trained.Length;
+        if (round != trained.Length)
+            lines.Add($"The job keeps the model of round {round}.");
+        var evaluation = result is { Metrics: not null }
+            ? RoundReport.Evaluation(result)
+            : trained.Take(round + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0);
+        if (evaluation is not null)
+            lines.Add($"Tested by the hospitals: {evaluation}");
+        var warnings = result?.Warnings ?? [];
+        lines.AddRange(warnings.Select(warning => $"{warning}"));
+        var details = new JobDetails(Describe(job, reason))
+        {
+            CommittedRounds = records.Committed.Length,
+            FailedAttempts = records.Failures.Length,
+            WeightsSha256 = records.Committed.LastOrDefault()?.Model.ToString(),
+            ModelRound = round,
+            Warning = warnings.IsEmpty ? null : string.Join('\n', warnings),
+        };
+        return new OperatorReply(details, string.Join('\n', lines));
+    }
+
+    internal static async Task<OperatorReply> PrivacyAsync(
+        OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
+    {
+        var view = await hub.ViewAsync(cancel);
+        var jobs = view.Jobs.Where(job => job.Plan is not null).Select(DescribeGuarantee);
+        var ledgers = view.Ledgers.ListAll()
+            .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));
+        var listing = new PrivacyListing([.. jobs], [.. ledgers]);
+        return new OperatorReply(listing, $"{WriteGuarantees(listing)}\n{WriteLedgers(listing)}");
+    }
+
+    private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job)
+    {
+        var plan = job.Plan!;
+        return new(job.Job.Name, Word(job.Stage), Names.Of(plan.Privacy.Mode), Promise(plan), plan.SecureAggregation.Enabled);
+    }
+
+    private static string WriteGuarantees(PrivacyListing listing)
+    {
+        if (listing.Jobs.IsEmpty)
+            return "There is no job.";
+        var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise, job.SecureSums ? "on" : "off"]);
+        return TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], rows)
+            + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.";
+    }
+
+    // A hospital needs its ledger's head after a restore.
+    private static string WriteLedgers(PrivacyListing listing)
+    {
+        if (listing.Ledgers.IsEmpty)
+            return "The hub knows no head of a hospital's ledger.";
+        var rows = listing.Ledgers.Select(string[] (one) => [one.Hospital, PeerText.Safe(one.Scope), one.Head]);
+        return $"\n{TextTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
+    }
+
+    // The cost is rounded up, so the shown guarantee is never too strong.
+    private static string Promise(JobPlan plan)
+    {
+        if (plan.Privacy.Mode == PrivacyMode.Off)
+            return "none";
+        var promise = $"{JobPrivacy.AddUpCost(plan, JobPrivacy.Terms(plan))}";
+        if (plan.StartFrom is { } earlier)
+            promise += $", plus all that the model of '{earlier}' reveals";
+        return promise;
+    }
+
+    internal static JobStatus Describe(SchedulerProtocol.JobView job, string reason)
+    {
+        var perRound = job.Progress?.PerRound ?? TimeSpan.Zero;
+        return new JobStatus
+        {
+            Name = job.Job.Name,
+            SubmittedBy = job.Job.Signed.Author,
+            Stage = Word(job.Stage),
+            Reason = reason,
+            Code = job.Job.Number?.Code(),
+            Refused = job.Job.Number?.IsRefusal() == true,
+            SubmittedAt = job.Job.SubmittedAt,
+            Rounds = job.Plan?.LastRound,
+            Committed = job.Progress?.Committed,
+            Since = job.Progress?.Since,
+            SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
+            PlanHash = job.Plan is { } plan ? PlanHash.Of(plan).ToString() : null,
+        };
+    }
+
+    internal static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();
+
+    private static string FormatTime(DateTimeOffset at) =>
+        at.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using System.Text;
+using FedActors.Actors.Api;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>Reads a job's result and model at the hub, also before the job is done.</summary>
+public static class JobResults
+{
+    // Null if the job gives no reason to doubt its result.
+    internal static async Task<string?> FindWarningAsync(
+        OperatorHub hub, SchedulerProtocol.JobView job, JobProtocol.JobRecords records, CancellationToken cancel)
+    {
+        var result = await DescribeAsync(hub, job, records.Committed, cancel);
+        return result is { Warnings.IsEmpty: false } ? string.Join('\n', result.Warnings) : null;
+    }
+
+    // The stored result. An unfinished job gets a summary of its rounds of training, or null if it has none.
+    internal static async Task<JobResult?> DescribeAsync(
+        OperatorHub hub, SchedulerProtocol.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+    {
+        if (!hub.Caller.MayReadResults)
+            return null;
+        var result = await hub.ResultAsync(job, cancel);
+        if (result is null && job.Plan is { } plan && rounds.Any(round => round.Iteration > 0))
+            result = RoundSummary.Complete(RoundSummary.Begin(plan, rounds).WithModel(job.Job.Prepare(plan)), rounds);
+        // Only the hub knows how another job ended.
+        if (job.Plan?.StartFrom is { } name
+            && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier)
+            return result?.Warn(FaultNumber.JobNotDone,
+                $"This job starts from the model of job {name}, which is not done. "
+                    + $"Its stage: {JobCommands.Word(earlier.Stage)}.");
+        return result;
+    }
+
+    /// <summary>A job's newest model with its result. If the job is done, this is its final model.</summary>
+    /// <exception cref="FaultException">The job has no model, or the hub cannot read it.</exception>
+    public static async Task<ExportedModel> ExportModelAsync(OperatorHub hub, string name, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(name, cancel);
+        name = job.Job.Name;
+        var result = await DescribeForExportAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel);
+        if (result is { Model: null, WeightsSha256: null })
+            throw new FaultException(new Fault(FaultNumber.NothingCommitted, $"Job '{name}' trains no model.", name,
+                "'job export' gives its result."));
+        var model = await hub.ModelAsync(job, cancel);
+        // While the job runs, the newest model may belong to a later round than the records above.
+        if (job.Stage != JobStage.Done)
+        {
+            var rounds = (await hub.RecordsAsync(name, cancel)).Committed;
+            var round = rounds.Last(record => record.Iteration > 0 && record.Model == model.Hash);
+            result = WarnNotDone(result with { Plan = job.Job.Prepare(job.Plan!) }, job, round).WithWeights(model);
+        }
+        return new ExportedModel(result, job.Job.Prepare(job.Plan!).Model.Layout, model);
+    }
+
+    // The answer is result.json. It holds no weights.
+    internal static async Task<OperatorReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(request.Name, cancel);
+        if (request.Signatures)
+            return await ExportSignaturesAsync(hub, job, cancel);
+        var rounds = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        var result = await DescribeForExportAsync(hub, job, rounds, cancel);
+        if (job.Stage != JobStage.Done)
+            result = WarnNotDone(result, job, rounds.Last(record => record.Iteration > 0));
+        var document = new ExportedResult(result.ToBytes());
+        return new OperatorReply(document, document.ToJson().GetRawText());
+    }
+
+    private static async Task<OperatorReply> ExportSignaturesAsync(
+        OperatorHub hub, SchedulerProtocol.JobView job, CancellationToken cancel)
+    {
+        var name = job.Job.Name;
+        if (job.Stage != JobStage.Done || (await hub.RecordsAsync(name, cancel)).Evidence is not { } evidence)
+            return new OperatorReply(
+                new JobSignatures(name), $"Job '{name}' has no signatures. Hospitals sign when a job is done.");
+        var stored = await hub.AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(name), cancel);
+        var document = new JobSignatures(name)
+        {
+            Result = Encoding.UTF8.GetString(stored.Bytes.AsSpan()),
+            Signatures = new SignatureFile(evidence),
+        };
+        var lines = evidence.Answers.Select(answer =>
+            $"{answer.Hospital} {ResultAnswer.Describe(answer.Verdict)}. {answer.Detail}".TrimEnd());
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    private static JobResult WarnNotDone(JobResult result, SchedulerProtocol.JobView job, RoundRecord round) =>
+        (result with { WeightsSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
+            $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
+                + $"Stage of the job: {JobCommands.Word(job.Stage)}.");
+
+    private static async Task<JobResult> DescribeForExportAsync(
+        OperatorHub hub, SchedulerProtocol.JobView job, ImmutableArray<RoundRecord> rounds, CancellationToken cancel)
+    {
+        var name = job.Job.Name;
+        return await DescribeAsync(hub, job, rounds, cancel)
+            ?? throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
+                $"Job '{name}' has no model yet.", name, job.Stage.IsOver()
+                    ? "The job ended before it had a model. 'job show' says why."
+                    : "Wait until the job has committed a round."));
+    }
+}

@@ -1,0 +1,89 @@
+using System.Globalization;
+using System.Text;
+using FedActors.Actors.Api;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>The hub's side of <c>members list|pull|push</c> and <c>audit list</c>.</summary>
+internal static class MemberCommands
+{
+    public static Task<OperatorReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancel)
+    {
+        var file = Require(hub.Identity).Members;
+        var list = file.List;
+        var document = new MemberListing(
+            list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
+            [.. list.Hubs.Select(address => $"{address}")],
+            [.. list.Members.Select(one => new MemberListing.Member(one.Name, Names.Of(one.Role), one.Until))],
+            [.. list.Revoked.Select(one => new MemberListing.Revocation(one.Name, one.At))]);
+        var rows = list.Members.Select(member =>
+            new[] { member.Name, Names.Of(member.Role), Day(member.Until), NameKey(file.Roster, member.Name) });
+        List<string> lines =
+        [
+            $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
+            $"Fingerprint: {file.Roster.Federation}",
+            TextTable.Of(["MEMBER", "ROLE", "CERTIFICATE UNTIL", "KEY"], rows),
+            .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
+        ];
+        return Task.FromResult(new OperatorReply(document, string.Join('\n', lines)));
+    }
+
+    // An officer's page shows the same digits of a new key.
+    private static string NameKey(Roster roster, string name)
+    {
+        var hospital = roster.Hospitals.Where(one => $"{one}" == name).Select(roster.KeyOf).FirstOrDefault();
+        return (roster.FindPerson(name)?.Key ?? hospital) is { } key ? $"{key.Hash}"[..16] : "";
+    }
+
+    public static async Task<OperatorReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
+    {
+        var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
+        var rows = requests.Select(one => new[] { one.Name, one.InvitationSignature is null ? "renew" : "join" });
+        var text = requests.IsEmpty ? "No request waits for the office." : TextTable.Of(["NAME", "ASKS TO"], rows);
+        return new OperatorReply(new RequestListing(requests), text);
+    }
+
+    public static Task<OperatorReply> PushAsync(OperatorHub hub, PushMembers request, CancellationToken cancel)
+    {
+        var identity = Require(hub.Identity);
+        var isNew = identity.Accept(Encoding.UTF8.GetBytes(request.File), MembersFile.UsualName);
+        var version = identity.Roster.Version;
+        var text = isNew
+            ? $"The hub now uses the members file of version {version}. The members fetch it by themselves."
+            : $"The hub already uses the members file of version {version}. Nothing was changed.";
+        return Task.FromResult(new OperatorReply(new MembersPushed(version, isNew), text));
+    }
+
+    public static async Task<OperatorReply> ListTrailAsync(OperatorHub hub, ListTrail request, CancellationToken cancel)
+    {
+        var trail = Require(hub.Trail);
+        var since = ParseDay(request.Since);
+        var entries = await CommandGuard.UseDatabaseAsync(hub, () => trail.List(since, request.Person));
+        var rows = entries.Select(entry =>
+            new[] { $"{entry.At:u}", entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object });
+        var text = TextTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
+        return new OperatorReply(new TrailListing(entries), text);
+    }
+
+    private static DateTimeOffset ParseDay(string? text)
+    {
+        if (text is null)
+            return DateTimeOffset.MinValue;
+        if (DateTimeOffset.TryParseExact(
+            text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var day))
+            return day;
+        throw new FaultException(new Fault(
+            FaultNumber.Usage, $"'{PeerText.Safe(text)}' is not a day.", "--since", "Write, for example, 2027-01-31."));
+    }
+
+    private static string Day(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+
+    private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(
+        ExitCode.NotReady, new Fault(FaultNumber.NodeNotLeading, "This node cannot answer for the hub.", "",
+            "Run the command at a node with the role coordinator. 'cluster show' lists the nodes."));
+}

@@ -1,0 +1,303 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Akka.Actor;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Storage;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>Gives operator commands access to their hub.</summary>
+/// <param name="Scheduler">The hub's job scheduler, or the actor that forwards requests to it. Nobody at a node that
+/// never leads.</param>
+/// <param name="Nodes">Returns the current nodes of the hub.</param>
+public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNode>> Nodes, TimeProvider Clock)
+{
+    /// <summary>How long a command waits for its answer.</summary>
+    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    // Used if the database has failed or the last request timed out. One command may send several requests.
+    private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(2);
+
+    // The database needs much longer for the weights of a large model than for anything else.
+    private static readonly TimeSpan ModelPatience = TimeSpan.FromMinutes(10);
+
+    // The copies for all callers share these objects.
+    private readonly LastContact _last = new();
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = [];
+    private readonly ConcurrentDictionary<string, (long Hour, int Count)> _entries = [];
+
+    /// <summary>The folder for uploads that are not checked yet.</summary>
+    public string Folder { get; init; } = Path.GetTempPath();
+
+    /// <summary>Who has sent the command.</summary>
+    public Caller Caller { get; init; } = Caller.Machine;
+
+    /// <summary>The hub's key and members file. Null at a hub without an office, as in tests of actors.</summary>
+    public MemberIdentity? Identity { get; init; }
+
+    /// <summary>The requests for the office. Null at a node without a database.</summary>
+    public WaitingRequests? Requests { get; init; }
+
+    /// <summary>Who did what. Null at a node without a database.</summary>
+    public AuditTrail? Trail { get; init; }
+
+    /// <summary>Returns the bytes of the hub's current members file.</summary>
+    public Func<byte[]> ReadMembersFile { get; init; } = () => [];
+
+    /// <summary>The current fault of the hub's database, or null.</summary>
+    public Func<Fault?> Storage { get; init; } = () => null;
+
+    /// <summary>Counts a new entry of the trail. Returns its person's entries at this node in its hour.</summary>
+    internal int CountEntry(TrailEntry entry)
+    {
+        var hour = entry.At.UtcTicks / TimeSpan.TicksPerHour;
+        return _entries.AddOrUpdate(
+            entry.Person, (hour, 1), (_, last) => (hour, last.Hour == hour ? last.Count + 1 : 1)).Count;
+    }
+
+    /// <summary>The hub's jobs and hospitals. If the job scheduler does not answer, the last known state.</summary>
+    public async Task<SchedulerProtocol.View> ViewAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return await CurrentViewAsync(cancel);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _last.View is not null)
+        {
+            return Restrict(_last.View);
+        }
+    }
+
+    /// <summary>The hub's jobs and hospitals now. An older state would show a hospital that has gone away.</summary>
+    /// <inheritdoc cref="AskAsync{T}(object, CancellationToken)" path="/exception"/>
+    public async Task<SchedulerProtocol.View> CurrentViewAsync(CancellationToken cancel)
+    {
+        var view = await AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
+        _last.View = view;
+        return Restrict(view);
+    }
+
+    /// <summary>The job with this name, among those that the caller may see. Without a name: the job that trains, else
+    /// the first job that has not ended, else the last job. Every command about one job begins here.</summary>
+    /// <param name="name">STUDY.JOB, or only the name in the job's file.</param>
+    /// <exception cref="FaultException">FA-7093: there is no such job. FA-8121: the job is older than the researcher's
+    /// key, and the officers have not approved the key.</exception>
+    public async Task<SchedulerProtocol.JobView> JobAsync(string? name, CancellationToken cancel)
+    {
+        var job = ChooseJob((await ViewAsync(cancel)).Jobs, name);
+        if (!Caller.MayReadResults || job.Job.CheckReader(Caller.Key) is null)
+            return job;
+        // The hub hears of an approval only when it asks the hospitals.
+        await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
+        job = ChooseJob((await ViewAsync(cancel)).Jobs, job.Job.Name);
+        return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(ExitCode.Refused, closed) : job;
+    }
+
+    /// <summary>Reads a new study or job before the scheduler gets it, so that the scheduler never waits for a long
+    /// text. The scheduler reports the faults.</summary>
+    public async Task ReadAheadAsync(Action<RequestReader, SchedulerProtocol.View> read, CancellationToken cancel)
+    {
+        var view = await CurrentViewAsync(cancel);
+        if (view.Reader is not { } reader)
+            return;
+        try
+        {
+            await TakeTurnAsync("read", () => Task.Run(() => read(reader, view), cancel), cancel);
+        }
+        catch (FaultException)
+        {
+            // The reader remembers the faults.
+        }
+    }
+
+    /// <summary>A job's rounds. Only a researcher gets their figures.</summary>
+    /// <param name="job">The name of a job that <see cref="JobAsync"/> has found.</param>
+    public async Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel)
+    {
+        var question = new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted());
+        var records = await AskAsync<JobProtocol.JobRecords>(question, cancel);
+        if (Caller.MayReadResults)
+            return records;
+        var hidden = records.Committed.Select(round =>
+            round with { Loss = double.NaN, Metrics = null, ByHospitals = null, TotalWeight = 0 });
+        return records with { Committed = [.. hidden] };
+    }
+
+    /// <summary>The stored result; null unless the job is done.</summary>
+    public async Task<JobResult?> ResultAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    {
+        if (job.Stage != JobStage.Done)
+            return null;
+        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(job.Job.Name), cancel);
+        return JobResult.Parse(found.Bytes.AsSpan());
+    }
+
+    /// <summary>The job's newest model. If the job is done, this is its final model.</summary>
+    public async Task<GlobalModel> ModelAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    {
+        var found = await ReadModelAsync(job.Job.Name, cancel);
+        var layout = job.Job.Prepare(job.Plan!).Model.Layout;
+        return GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name).As(layout);
+    }
+
+    /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
+    public Task<BlobProtocol.Found> ReadModelAsync(string job, CancellationToken cancel) =>
+        AskAsync<BlobProtocol.Found>(new SchedulerProtocol.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
+
+    /// <summary>Stores the weights that a submitted job waits for. They pass through a file, not through memory.
+    /// </summary>
+    /// <param name="length">The number of bytes that the sender announces.</param>
+    /// <exception cref="FaultException">FA-8129: the job does not wait for these weights.</exception>
+    public Task KeepStartAsync(string name, Stream weights, long? length, CancellationToken cancel) =>
+        TakeTurnAsync("upload", async () =>
+        {
+            var job = (await JobAsync(name, cancel)).Job;
+            if (job.CheckUpload() is { } unwanted)
+                throw new FaultException(unwanted);
+            if (length != job.UploadBytes)
+                throw RefuseWeights($"The job's weights have {job.UploadBytes} bytes, but the upload has not.");
+            await using var file = NamelessFile.Create(Folder);
+            await weights.CopyToAsync(file, cancel);
+            file.Position = 0;
+            if (new Digest(await SHA256.HashDataAsync(file, cancel)) != job.GivenStart)
+                throw RefuseWeights("The weights do not have the SHA-256 that the job names.");
+            file.Position = 0;
+            // The store reads the file, so the file must stay open even if the sender leaves.
+            var keep = new SchedulerProtocol.KeepStart(job.Name, file);
+            await AskAsync<BlobProtocol.Stored>(keep, ModelPatience, CancellationToken.None);
+            await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(job.Name), CancellationToken.None);
+        }, cancel);
+
+    /// <summary>The state of the job's open round, or null if no round is open.</summary>
+    public async Task<JobProtocol.RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    {
+        if (job.Stage != JobStage.Running)
+            return null;
+        var question = new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
+        return await AskAsync<JobProtocol.IJobMessage>(question, cancel) as JobProtocol.RoundStatus;
+    }
+
+    /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
+    public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Patience, cancel);
+
+    private static FaultException RefuseWeights(string what) => new(new Fault(
+        FaultNumber.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
+
+    // A person's costly commands of one kind run one after the other. So she cannot take all processors or much disk.
+    private async Task TakeTurnAsync(string kind, Func<Task> work, CancellationToken cancel)
+    {
+        var turn = _turns.GetOrAdd($"{kind} {Caller.Name}", _ => new SemaphoreSlim(1));
+        await turn.WaitAsync(cancel);
+        try
+        {
+            await work();
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+
+    private static SchedulerProtocol.JobView ChooseJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string? name)
+    {
+        var found = name is not null
+            ? FindJob(jobs, name)
+            : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
+                ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
+        return found ?? throw new FaultException(new Fault(FaultNumber.UnknownJob,
+            name is null ? "There is no job." : $"There is no job named '{name}'.", "",
+            jobs.IsEmpty ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
+                : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
+    }
+
+    private static SchedulerProtocol.JobView? FindJob(ImmutableArray<SchedulerProtocol.JobView> jobs, string name)
+    {
+        if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
+            return named;
+        var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
+        return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(FaultNumber.UnknownJob,
+            $"Several studies have a job '{name}'.", "",
+            $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
+    }
+
+    // Every command finds its jobs in this view. So none can reach a job of another person's study.
+    private SchedulerProtocol.View Restrict(SchedulerProtocol.View view)
+    {
+        var studies = view.Studies.RemoveAll(study => !Caller.MaySee(study));
+        var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
+        var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));
+        return view with { Studies = studies, Jobs = jobs };
+    }
+
+    private async Task<T> AskAsync<T>(object question, TimeSpan patience, CancellationToken cancel)
+    {
+        object answer;
+        try
+        {
+            answer = Scheduler.IsNobody()
+                ? new HubLeader.NotLeading(IsBeginning: false)
+                : await Scheduler.Ask<object>(
+                    question, _last.IsSilent || Storage() is not null ? ShortPatience : patience, cancel);
+            _last.IsSilent = false;
+        }
+        catch (AskTimeoutException)
+        {
+            _last.IsSilent = true;
+            throw NotReady();
+        }
+        return answer switch
+        {
+            HubLeader.NotLeading { IsBeginning: true } => throw NotReady(),
+            HubLeader.NotLeading => throw new FaultException(ExitCode.NotReady, NotLeading()),
+            BlobProtocol.Missing missing => throw new FaultException(ExitCode.VerificationFailed, new Fault(
+                FaultNumber.BlobDamaged, $"The model {missing.Name} is missing or damaged.",
+                "", "Restore the hub's database from a backup.")),
+            BlobProtocol.Failed failed => throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
+                $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
+            SchedulerProtocol.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
+            T wanted => wanted,
+            _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
+        };
+    }
+
+    private FaultException NotReady() => new(ExitCode.NotReady, Storage() is { } trouble
+        ? new Fault(FaultNumber.HubNotReady, $"The hub does not answer. {trouble.What}", trouble.Where, trouble.Fix)
+        : new Fault(FaultNumber.HubNotReady, "The hub does not answer.", "",
+            "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not "
+                + "help, read the hub's log."));
+
+    // The management endpoint of a node can only be reached on the node's own machine.
+    private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
+        ? new Fault(FaultNumber.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
+            "Run the command on the leader's machine, or connect to it with "
+                + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
+        : new Fault(FaultNumber.NodeNotLeading, "The hub has no leader at the moment.", "",
+            "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
+
+    // Two commands may write these values at the same time. Either value is correct.
+    private sealed class LastContact
+    {
+        public SchedulerProtocol.View? View { get; set; }
+
+        public bool IsSilent { get; set; }
+    }
+}
+
+/// <summary>A node of a hub.</summary>
+/// <param name="Status">The node's status in the cluster: up, joining, unreachable, ...</param>
+/// <param name="IsLeader">Whether this node runs the jobs.</param>
+public sealed record HubNode(string Address, ImmutableArray<string> Roles, string Status, bool IsLeader)
+{
+    /// <summary>The version of the node's software.</summary>
+    public string Version { get; init; } = SoftwareVersion.Text;
+
+    public string Host => Address[..Address.LastIndexOf(':')];
+}

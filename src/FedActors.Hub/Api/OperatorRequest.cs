@@ -1,0 +1,85 @@
+using System.Text;
+using System.Text.Json.Serialization;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>
+/// What an operator asks of a hub. Each command has its own request. <see cref="OperatorPalette"/> describes the
+/// commands and their arguments.
+/// </summary>
+public abstract record OperatorRequest
+{
+    /// <param name="Signed">A <see cref="Core.Studies.SignedStudy"/> as <see cref="Storage.StudyJson"/>.</param>
+    public sealed record ProposeStudy(string Signed) : OperatorRequest;
+
+    public sealed record ListStudies : OperatorRequest;
+
+    public sealed record ShowStudy(string Name) : OperatorRequest;
+
+    public sealed record ListDatasets : OperatorRequest;
+
+    public sealed record ShowDataset(string Name) : OperatorRequest;
+
+    /// <param name="Signed">A <see cref="Core.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
+    /// <param name="FilePath">The path of the job's file, for error messages.</param>
+    /// <param name="WithWeights">As <see cref="SchedulerProtocol.Submit.WithWeights"/>.</param>
+    public sealed record SubmitJob(
+        string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file",
+        [property: JsonPropertyName("with-weights")] bool WithWeights = false)
+        : OperatorRequest;
+
+    public sealed record ListJobs : OperatorRequest;
+
+    public sealed record ShowJob(string Name) : OperatorRequest;
+
+    public sealed record WatchJob(string Name) : OperatorRequest;
+
+    public sealed record AbortJob(string Name, string? Reason = null) : OperatorRequest;
+
+    public sealed record PauseJob(string Name, string? Reason = null) : OperatorRequest;
+
+    public sealed record ResumeJob(string Name) : OperatorRequest;
+
+    /// <param name="Signatures">Whether the answer is <see cref="Api.JobSignatures"/> instead of the result.</param>
+    public sealed record ExportJob(string Name, bool Signatures = false) : OperatorRequest;
+
+    public sealed record ListRounds(string? Job = null) : OperatorRequest;
+
+    public sealed record ShowGrid(int? Round = null, string? Job = null) : OperatorRequest;
+
+    public sealed record WatchRounds(string? Job = null) : OperatorRequest;
+
+    public sealed record ShowRound(int Round, string? Job = null) : OperatorRequest;
+
+    public sealed record ExplainRound(int? Round = null, string? Job = null, bool Last = false) : OperatorRequest;
+
+    public sealed record ListHospitals : OperatorRequest;
+
+    public sealed record ShowHospital(string Name, string? Job = null) : OperatorRequest;
+
+    public sealed record SuspendHospital(string Name, string? Reason = null) : OperatorRequest;
+
+    public sealed record ResumeHospital(string Name) : OperatorRequest;
+
+    public sealed record ListMembers : OperatorRequest;
+
+    public sealed record PullRequests : OperatorRequest;
+
+    /// <param name="File">The text of the members file.</param>
+    public sealed record PushMembers(string File) : OperatorRequest
+    {
+        /// <summary>Reads a members file on the machine where its path was typed.</summary>
+        /// <exception cref="FaultException">The file cannot be read.</exception>
+        public static PushMembers Read(string path) => new(Encoding.UTF8.GetString(MembersFile.ReadBytes(path)));
+    }
+
+    public sealed record ListTrail(string? Since = null, string? Person = null) : OperatorRequest;
+
+    public sealed record ShowCluster : OperatorRequest;
+
+    public sealed record ShowPrivacy : OperatorRequest;
+
+    public sealed record VerifyAudit(string? Job = null, string? Link = null) : OperatorRequest;
+}

@@ -1,0 +1,33 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Api;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>Replies that several commands build in the same way.</summary>
+internal static class Replies
+{
+    /// <summary>Sends the change of a job to the scheduler, and says whether it has changed anything.</summary>
+    public static async Task<OperatorReply> ChangeJobAsync(
+        OperatorHub hub, object change, string changed, string unchanged, CancellationToken cancel)
+    {
+        var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(change, cancel);
+        return new OperatorReply(new JobChanged(job, wasNew), wasNew ? changed : unchanged);
+    }
+
+    /// <summary>As <see cref="ChangeJobAsync"/>, for a hospital.</summary>
+    public static async Task<OperatorReply> ChangeHospitalAsync(
+        OperatorHub hub, SchedulerProtocol.Suspend change, string changed, string unchanged, CancellationToken cancel)
+    {
+        var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(change, cancel);
+        return new OperatorReply(new HospitalChanged(hospital, wasNew), wasNew ? changed : unchanged);
+    }
+
+    public static ImmutableArray<string> ListNames(IEnumerable<HospitalId> hospitals) =>
+        [.. hospitals.Select(hospital => $"{hospital}")];
+
+    public static string ReasonOrDefault(string? reason) =>
+        string.IsNullOrEmpty(reason) ? "No reason given." : PeerText.Safe(reason);
+}

@@ -1,0 +1,116 @@
+using System.Runtime.CompilerServices;
+using FedActors.Actors.Api;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Rounds;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>The hub's commands about rounds.</summary>
+internal static class RoundCommands
+{
+    public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(request.Job, cancel);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var rows = records.Committed.Select(record => (record.Id, Row: RoundReport.Row(record)))
+            .Concat(records.Failures.Select(failure => (failure.Id, Row: RoundReport.Row(failure))))
+            .OrderBy(row => row.Id.Round).ThenBy(row => row.Id.Attempt);
+        var listing = new RoundListing(job.Job.Name,
+            [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
+        var table = TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row));
+        return new OperatorReply(listing, await DescribeChoiceAsync(hub, request.Job, job, cancel) + table);
+    }
+
+    // The first line of an answer, if the hub has chosen one of several jobs. Else empty.
+    public static async Task<string> DescribeChoiceAsync(
+        OperatorHub hub, string? asked, SchedulerProtocol.JobView chosen, CancellationToken cancel)
+    {
+        var count = asked is null ? (await hub.ViewAsync(cancel)).Jobs.Length : 1;
+        if (count <= 1)
+            return "";
+        return $"This is job {chosen.Job.Name}, one of {count} jobs. Choose another with --job NAME.\n";
+    }
+
+    public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(request.Job, cancel);
+        var committed = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        var round = request.Round;
+        if (round < 1 || round > committed.Length)
+            throw new FaultException(new Fault(FaultNumber.RoundUnknown,
+                $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
+                job.Job.Name,
+                    $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
+        var shown = RoundReport.Show(committed[round - 1]);
+        return shown with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + shown.Text };
+    }
+
+    public static async Task<OperatorReply> ExplainAsync(
+        OperatorHub hub, ExplainRound request, CancellationToken cancel)
+    {
+        var view = await hub.ViewAsync(cancel);
+        var job = await hub.JobAsync(request.Job, cancel);
+        var asked = request.Round;
+        // The rounds are in the database that has failed.
+        if (asked is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
+            return RoundReport.Blocked(view, job, storage);
+        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var open = await hub.RoundAsync(job, cancel);
+        var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
+        var round = asked ?? open?.Id.Round ?? newest;
+        if (asked is not null && (round < 1 || round > records.Committed.Length + 1))
+            throw new FaultException(new Fault(FaultNumber.RoundUnknown,
+                $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
+                $"The job has committed {records.Committed.Length} rounds. The next round is "
+                    + $"{records.Committed.Length + 1}."));
+        var explained = RoundReport.Explain(
+            view, job, round, records, open, hub.Clock.GetUtcNow(), isLast: request.Last,
+            await JobResults.FindWarningAsync(hub, job, records, cancel));
+        return explained with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + explained.Text };
+    }
+
+    public static async IAsyncEnumerable<OperatorReply> WatchAsync(
+        OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var job = await hub.JobAsync(name, cancel);
+        var choice = await DescribeChoiceAsync(hub, name, job, cancel);
+        await foreach (var reply in FollowAsync(hub, job, cancel))
+        {
+            yield return reply with { Text = choice + reply.Text };
+            choice = "";
+        }
+    }
+
+    private static async IAsyncEnumerable<OperatorReply> FollowAsync(
+        OperatorHub hub, SchedulerProtocol.JobView job, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var committed = 0;
+        var failures = 0;
+        var told = "";
+        while (true)
+        {
+            job = await hub.JobAsync(job.Job.Name, cancel);
+            var records = await hub.RecordsAsync(job.Job.Name, cancel);
+            for (; failures < records.Failures.Length; failures++)
+                yield return RoundReport.Line(records.Failures[failures]);
+            for (; committed < records.Committed.Length; committed++)
+                yield return RoundReport.Line(records.Committed[committed]);
+            if (job.Stage.IsOver())
+            {
+                var text = $"Job {job.Job.Name}: {JobCommands.Word(job.Stage)}, {job.Job.Reason}";
+                if (await JobResults.FindWarningAsync(hub, job, records, cancel) is { } warning)
+                    text += $"\n{warning}";
+                yield return new OperatorReply(JobCommands.Describe(job, job.Job.Reason), text);
+                yield break;
+            }
+            var now = RoundReport.Now(await hub.ViewAsync(cancel), job, await hub.RoundAsync(job, cancel),
+                hub.Storage());
+            if (now.Text != told)
+                yield return now;
+            told = now.Text;
+            await Task.Delay(JobCommands.PollInterval, hub.Clock, cancel);
+        }
+    }
+}

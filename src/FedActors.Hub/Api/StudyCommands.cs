@@ -1,0 +1,209 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Actors.Api;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Studies;
+using static FedActors.Actors.Operations.Palette.OperatorRequest;
+
+namespace FedActors.Hub.Api;
+
+/// <summary>The hub's commands about studies and datasets.</summary>
+internal static class StudyCommands
+{
+    private const string NotHeard = "not-heard";
+
+    public static async Task<OperatorReply> ProposeAsync(
+        OperatorHub hub, ProposeStudy request, CancellationToken cancel)
+    {
+        var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
+        await hub.ReadAheadAsync((reader, _) => reader.Check(study), cancel);
+        var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study), cancel);
+        var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
+        var details = (StudyDetails)shown.Document with { New = wasNew };
+        var news = wasNew ? "is proposed" : "was already proposed. Nothing was changed";
+        return new OperatorReply(details, $"Study '{name}' {news}.\n\n{shown.Text}");
+    }
+
+    /// <summary>Reads a study or a job that the caller has signed. The scheduler checks the signature.</summary>
+    /// <exception cref="FaultException">The text is malformed, or another person has signed it.</exception>
+    public static T ReadSigned<T>(OperatorHub hub, string json, Func<T, string> author) where T : class
+    {
+        T? signed;
+        try
+        {
+            signed = JsonSerializer.Deserialize<T>(json, StudyJson.Options);
+        }
+        catch (JsonException)
+        {
+            signed = null;
+        }
+        if (signed is null)
+            throw new FaultException(new Fault(FaultNumber.CommandNotUnderstood,
+                "The signed request cannot be read.", "", "Use the same version of FedActors as the hub."));
+        if (author(signed) != hub.Caller.Name)
+            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SignerUnknown,
+                "Another person has signed this request.", hub.Caller.Name, "Only its author can send it."));
+        return signed;
+    }
+
+    public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListStudies request, CancellationToken cancel)
+    {
+        var studies = await AskStudiesAsync(hub, cancel);
+        var rows = studies.Select(view => (string[])
+        [
+            view.Study.Plan.Name, view.Study.Author, PeerText.Safe(view.Study.Plan.Dataset),
+            $"{view.Study.Plan.Ends:yyyy-MM-dd}", Summarise(view),
+        ]);
+        return new OperatorReply(
+            new StudyListing([.. studies.Select(Describe)]),
+            studies.IsEmpty
+                ? "There is no study. A researcher begins with 'study propose'."
+                : TextTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows));
+    }
+
+    public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowStudy request, CancellationToken cancel)
+    {
+        var studies = await AskStudiesAsync(hub, cancel);
+        var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
+            ExitCode.Refused,
+            new Fault(FaultNumber.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
+                "'study list' shows your studies, and 'study propose' adds one."));
+        var plan = view.Study.Plan;
+        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Study == view.Study.Hash).ToList();
+        var document = new StudyDetails(
+            Describe(view), [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))], view.Study);
+        var answers = plan.Hospitals.Select(hospital => (string[])
+            [$"{hospital}", NameAnswer(view, hospital), ExplainAnswer(view, hospital)]);
+        List<string> lines =
+        [
+            $"Study {plan.Name}, proposed by {view.Study.Author}",
+            $"Purpose:  {PeerText.Safe(plan.Purpose)}",
+            $"People:   {string.Join(", ", plan.People)}",
+            $"Dataset:  {PeerText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}",
+            $"Planned:  {plan.Jobs.Length} jobs",
+            $"Budget:   {plan.Budget?.ToString() ?? "none, so no job has noise"}",
+            $"Ends:     {plan.Ends:yyyy-MM-dd}",
+            "",
+            TextTable.Of(["HOSPITAL", "ANSWER", ""], answers),
+        ];
+        var stages = jobs.Select(job => (string[])[job.Job.Name, EnumText.Of(job.Stage), job.Job.Signed.Author]);
+        if (jobs.Count > 0)
+            lines.AddRange(["", TextTable.Of(["JOB", "STAGE", "BY"], stages)]);
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    public static async Task<OperatorReply> ListDatasetsAsync(
+        OperatorHub hub, ListDatasets request, CancellationToken cancel)
+    {
+        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
+        var names = catalogue.Lists.SelectMany(list => list.Datasets).Select(dataset => dataset.Name).Distinct();
+        var versions = names.Order(StringComparer.Ordinal).SelectMany(name => ListVersions(catalogue, name)).ToList();
+        var rows = versions.Select(version => (string[])
+            [PeerText.Safe(version.Name), $"{version.Columns.Length}", string.Join(", ", version.Hospitals)]);
+        var lines = new List<string>
+        {
+            versions.Count == 0
+                ? "No hospital offers a dataset."
+                : TextTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows),
+        };
+        if (versions.DistinctBy(version => version.Name).Count() < versions.Count)
+            lines.Add("A dataset on several lines has different dictionaries. 'datasets show' names the columns.");
+        if (!catalogue.Silent.IsEmpty)
+            lines.Add($"Not heard: {string.Join(", ", catalogue.Silent)}.");
+        var datasets = versions.Select(version => new DatasetListing.Dataset(
+            version.Name, [.. version.Columns.Select(column => column.Name)], Replies.ListNames(version.Hospitals)));
+        var listing = new DatasetListing([.. datasets], Replies.ListNames(catalogue.Silent));
+        return new OperatorReply(listing, string.Join('\n', lines));
+    }
+
+    public static async Task<OperatorReply> ShowDatasetAsync(
+        OperatorHub hub, ShowDataset request, CancellationToken cancel)
+    {
+        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
+        if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
+            throw new FaultException(new Fault(FaultNumber.DatasetUnavailable,
+                $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
+        var dictionary = DictionaryFile.Write(usual.Columns);
+        var notes = others.Select(other => PeerText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
+            + $"missing or declared otherwise: {string.Join(", ", ListDifferences(usual, other))}.")).ToList();
+        var document = new DatasetDetails(
+            request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, [.. notes]);
+        var lines = dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(notes);
+        return new OperatorReply(
+            document,
+            string.Join('\n', lines.Prepend($"Dataset {request.Name} at {string.Join(", ", usual.Hospitals)}")));
+    }
+
+    private static async Task<ImmutableArray<SchedulerProtocol.StudyView>> AskStudiesAsync(
+        OperatorHub hub, CancellationToken cancel)
+    {
+        var studies = await hub.AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
+        return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
+    }
+
+    private static StudyStatus Describe(SchedulerProtocol.StudyView view)
+    {
+        var plan = view.Study.Plan;
+        var answers = plan.Hospitals.Select(hospital => new StudyStatus.Approval(
+            $"{hospital}", NameAnswer(view, hospital), view.Answers.GetValueOrDefault(hospital)?.Reason,
+            view.Away.Contains(hospital)));
+        return new StudyStatus
+        {
+            Name = plan.Name,
+            Author = view.Study.Author,
+            Purpose = plan.Purpose,
+            People = plan.People,
+            Dataset = plan.Dataset,
+            Ends = $"{plan.Ends:yyyy-MM-dd}",
+            ProposedAt = view.ProposedAt,
+            Hospitals = [.. answers],
+        };
+    }
+
+    private static string NameAnswer(SchedulerProtocol.StudyView view, HospitalId hospital) =>
+        view.Answers.TryGetValue(hospital, out var answer) ? EnumText.Of(answer.Verdict) : NotHeard;
+
+    private static string ExplainAnswer(SchedulerProtocol.StudyView view, HospitalId hospital)
+    {
+        var reason = view.Answers.GetValueOrDefault(hospital)?.Reason;
+        if (!view.Away.Contains(hospital))
+            return reason ?? "It has not answered yet.";
+        if (reason is null)
+            return "It is away or suspended.";
+        return $"{reason} It is away or suspended, so this may be old.".Trim();
+    }
+
+    private static string Summarise(SchedulerProtocol.StudyView view)
+    {
+        var groups = view.Study.Plan.Hospitals.GroupBy(hospital => NameAnswer(view, hospital));
+        return string.Join("; ", groups.Select(group => $"{group.Key}: {string.Join(", ", group)}"));
+    }
+
+    // The version that most hospitals have comes first. Labels may differ within a version.
+    private static List<DatasetVersion> ListVersions(SchedulerProtocol.Datasets catalogue, string name)
+    {
+        var offers =
+            from list in catalogue.Lists
+            from dataset in list.Datasets.Where(dataset => dataset.Name == name).Take(1)
+            group (list.Hospital, dataset.Columns) by string.Join(
+                '\n', dataset.Columns.Select(column => $"{column}").Order());
+        var versions = offers.Select(
+            same => new DatasetVersion(name, same.First().Columns, [.. same.Select(one => one.Hospital)]));
+        return [.. versions.OrderByDescending(version => version.Hospitals.Length)];
+    }
+
+    private static IEnumerable<string> ListDifferences(DatasetVersion one, DatasetVersion other)
+    {
+        var columns = one.Columns.Concat(other.Columns).GroupBy(column => $"{column}");
+        return columns.Where(same => same.Count() == 1).Select(single => single.First().Name).Distinct();
+    }
+
+    /// <summary>The hospitals that declare a dataset alike.</summary>
+    private sealed record DatasetVersion(
+        string Name, ImmutableArray<DeclaredColumn> Columns, ImmutableArray<HospitalId> Hospitals);
+}

@@ -1,0 +1,146 @@
+using System.Buffers.Binary;
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.Serialization;
+using System.Text;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using Hyperion;
+using static FedActors.Core.Rounds.SupervisionProtocol;
+
+namespace FedActors.Hub.Cluster;
+
+/// <summary>
+/// Serializes the control messages between a hub's nodes with Hyperion. The bytes name the types to create, and no
+/// constructor runs. So they are read only if the hub signed them, and can create only the types listed here. These
+/// types contain only names, numbers and texts.
+/// </summary>
+internal static class ControlSerializer
+{
+    /// <summary>The manifest of all control messages. The bytes name the message's type.</summary>
+    public const string Manifest = "control/1";
+
+    /// <summary>The largest message, in bytes.</summary>
+    public const int MessageBytes = 64 * 1024;
+
+    // Hyperion's markers for a named type and for a text of more than 253 bytes. A four-byte length follows each.
+    private const byte ByName = 255, LongText = 255;
+
+    /// <summary>The only types that can be deserialized.</summary>
+    public static ImmutableArray<Type> Types { get; } =
+    [
+        typeof(SessionDurable), typeof(SharesWanted), typeof(GiveUp), typeof(HospitalOut), typeof(SumRefused),
+        typeof(RoundId), typeof(HospitalId), typeof(DropReason), typeof(FaultNumber),
+    ];
+
+    // Hyperion applies the list only if unsafe types are disallowed.
+    private static readonly Serializer Hyperion = new(new SerializerOptions(
+        versionTolerance: false, preserveObjectReferences: false, surrogates: [], serializerFactories: null,
+        knownTypes: null, ignoreISerializable: true, packageNameOverrides: null, disallowUnsafeTypes: true,
+        new AllowList(Types)));
+
+    // The serialized form of each type: its name, then its fields in this order.
+    private static readonly FrozenDictionary<Type, (byte[] Name, ImmutableArray<Type> Fields)> Shapes =
+        Types.ToFrozenDictionary(type => type, type =>
+        {
+            var name = Encoding.UTF8.GetBytes(ShortNameOf(type));
+            return ((byte[])[ByName, .. BitConverter.GetBytes(name.Length), .. name], type
+                .GetFields(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)
+                .OrderBy(field => field.Name, StringComparer.Ordinal).Select(field => field.FieldType)
+                .ToImmutableArray());
+        });
+
+    /// <exception cref="SerializationException">The message exceeds <see cref="MessageBytes"/>.</exception>
+    public static byte[] Write(IControlMessage message)
+    {
+        using var stream = new MemoryStream();
+        Hyperion.Serialize(message, stream);
+        return stream.Length <= MessageBytes
+            ? stream.ToArray()
+            : throw new SerializationException($"{message.GetType().Name} has {stream.Length} bytes.");
+    }
+
+    /// <param name="reason">Why the bytes are not a control message.</param>
+    public static bool TryRead(
+        byte[] bytes, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)
+    {
+        (message, reason) = (null, null);
+        if (bytes.Length > MessageBytes || !Types.Any(type => IsOne(bytes, type)))
+            reason = $"{bytes.Length} bytes are not a control message.";
+        else if (Make(bytes) is IControlMessage made && made.IsValid())
+            message = made;
+        else
+            reason = "The bytes are not a valid control message.";
+        return reason is null;
+    }
+
+    // Hyperion allocates up to two gigabytes for a length before it checks that the bytes exist. It also reads numbers,
+    // texts and arrays without asking the filter. So Hyperion only gets bytes that have the shape of a listed type, and
+    // whose lengths all fit.
+    private static bool IsOne(ReadOnlySpan<byte> bytes, Type type) => Passes(ref bytes, type) && bytes.IsEmpty;
+
+    // Checks one value and advances past it. Null values are refused.
+    private static bool Passes(ref ReadOnlySpan<byte> bytes, Type type)
+    {
+        if (type == typeof(int))
+            return Skips(ref bytes, sizeof(int));
+        if (type == typeof(string))
+        {
+            return bytes switch
+            {
+                [LongText, _, _, _, _, ..] =>
+                    Skips(ref bytes, 5L + BinaryPrimitives.ReadUInt32LittleEndian(bytes[1..])),
+                [> 0 and < LongText and var next, ..] => Skips(ref bytes, next),
+                _ => false,
+            };
+        }
+        var (name, fields) = Shapes[type];
+        if (!bytes.StartsWith(name))
+            return false;
+        bytes = bytes[name.Length..];
+        foreach (var field in fields)
+        {
+            if (!Passes(ref bytes, field))
+                return false;
+        }
+        return true;
+    }
+
+    private static bool Skips(ref ReadOnlySpan<byte> bytes, long count)
+    {
+        var isThere = count <= bytes.Length;
+        bytes = isThere ? bytes[(int)count..] : [];
+        return isThere;
+    }
+
+    private static object? Make(byte[] bytes)
+    {
+        try
+        {
+            using var stream = new MemoryStream(bytes, writable: false);
+            return Hyperion.Deserialize<object>(stream);
+        }
+        // Hyperion can throw any exception for malformed bytes.
+        catch (Exception)
+        {
+            return null;
+        }
+    }
+
+    private static string ShortNameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+
+    // Hyperion asks the filter for a type's short name when it reads, and for the long name when it writes. Its own
+    // filter knows only short names, so it refuses every write.
+    private sealed class AllowList(IEnumerable<Type> types) : ITypeFilter
+    {
+        private readonly FrozenSet<string> _names = types
+            .SelectMany(type => (string[])[type.AssemblyQualifiedName!, ShortNameOf(type)])
+            .ToFrozenSet(StringComparer.Ordinal);
+
+        public bool IsAllowed(string typeName) => _names.Contains(typeName);
+    }
+}

@@ -1,0 +1,151 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Cluster.Tools.Singleton;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Remote.Transport.DotNetty;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Identity;
+using Member = Akka.Cluster.Member;
+
+namespace FedActors.Hub.Cluster;
+
+/// <summary>
+/// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages,
+/// uses TLS with certificates on both sides, and allows no remote deployment, no selections and no control messages.
+/// </summary>
+public static class HubCluster
+{
+    /// <summary>The name of the hub's actor system, with or without a cluster.</summary>
+    public const string Name = "fedactors";
+
+    public const string GatewayName = "hospitals";
+    public const string AggregatorsName = "aggregators";
+
+    // A role that tells the other nodes where this node accepts hospitals.
+    private const string HospitalsAt = "hospitals-at-";
+
+    // Only FedActors' own messages are read, from any sender. RefusingSerializer explains why.
+    private const string Refusing = """
+        akka.actor.serializers {
+          proto = "FedActors.Actors.Transport.RefusingProtobuf, FedActors.Actors"
+          akka-misc = "FedActors.Actors.Transport.RefusingControl, FedActors.Actors"
+          primitive = "FedActors.Actors.Transport.RefusingPrimitives, FedActors.Actors"
+          akka-system-msg = "FedActors.Actors.Transport.RefusingSystemMessages, FedActors.Actors"
+        }
+        """;
+
+    // With TLS, the receiver may not read a connection's first bytes until more arrive. With Akka's default of 4 s
+    // between heartbeats, this delayed every third connection by 3 s.
+    private const string Lively = "akka.remote.transport-failure-detector.heartbeat-interval = 500ms";
+
+    /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
+    public static IActorRef GatewayOf(HostPort node, ActorSystem site) =>
+        ((ExtendedActorSystem)site).Provider.ResolveActorRef(
+            $"akka.ssl.tcp://{Name}@{node}/user/{GatewayName}");
+
+    /// <summary>The node that leads the hub: the oldest one that is up and may lead. Null if there is none.</summary>
+    public static Member? LeaderOf(ClusterEvent.CurrentClusterState cluster) => cluster.Members
+        .Where(member => member.Status == MemberStatus.Up && member.HasRole(ClusterRole.Coordinating))
+        .Order(Member.AgeOrdering).FirstOrDefault();
+
+    /// <summary>Where a node accepts hospitals, as host:port; empty if it does not.</summary>
+    public static string HospitalsPortOf(Member? node) =>
+        node?.Roles.FirstOrDefault(role =>
+            role.StartsWith(HospitalsAt, StringComparison.Ordinal))?[HospitalsAt.Length..] ?? "";
+
+    /// <summary>A node's roles, as its node file names them.</summary>
+    public static IEnumerable<string> RolesOf(Member node) =>
+        node.Roles.Where(role => !role.StartsWith(HospitalsAt, StringComparison.Ordinal));
+
+    /// <summary>The actor on a hub's node that opens secure sums for the leader.</summary>
+    public static IActorRef AggregatorsOf(Address node, ActorSystem hub) =>
+        ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{AggregatorsName}");
+
+    /// <summary>The cluster of a node; null if the node is in none.</summary>
+    public static Cluster? Of(ActorSystem system) =>
+        ((ExtendedActorSystem)system).Provider is IClusterActorRefProvider ? Cluster.Get(system) : null;
+
+    /// <summary>Removes the nodes of revoked hospitals from the cluster. Akka does not say with which certificate a
+    /// node joined. So a hospital's node stays only if a current member has used it.</summary>
+    /// <param name="ofMembers">The addresses from which current members have sent signed questions.</param>
+    public static void PutOutOthers(IEnumerable<Address> ofMembers, ActorSystem system)
+    {
+        if (Of(system) is not { } cluster)
+            return;
+        foreach (var address in cluster.State.Members.Where(node => node.HasRole(ClusterRole.Hospital))
+            .Select(node => node.Address).Except(ofMembers))
+            cluster.Down(address);
+    }
+
+    /// <summary>
+    /// Joins the cluster. Nodes with the hub's key can join, and the hospitals that <paramref name="plan"/> names.
+    /// </summary>
+    /// <param name="hospitalsAt">Where this node accepts hospitals; null if it does not.</param>
+    public static void Join(
+        AkkaConfigurationBuilder akka, ClusterPlan plan, MemberIdentity identity, HostPort? hospitalsAt,
+        TimeProvider clock)
+    {
+        var seeds = string.Join(", ", plan.Nodes.Select(node => $"\"akka.ssl.tcp://{Name}@{node}\""));
+        var roles = string.Join(", ", plan.Roles
+            .Concat(hospitalsAt is null ? [] : [$"{HospitalsAt}{hospitalsAt}"]).Select(role => $"\"{role}\""));
+        var config = ConfigurationFactory.ParseString($$"""
+            akka {
+              actor.provider = cluster
+              remote {
+                log-remote-lifecycle-events = off
+                dot-netty.tcp {
+                  transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Actors"
+                  hostname = "{{(plan.Listen.Length > 0 ? plan.Listen : plan.Self.Host)}}"
+                  public-hostname = "{{plan.Self.Host}}"
+                  port = {{plan.Self.Port}}
+                  enable-ssl = on
+                  connection-timeout = 5s
+                  # Otherwise two nodes could listen at one port, and each would get some of the connections.
+                  tcp-reuse-addr = off
+                }
+              }
+              cluster {
+                # List all nodes. Otherwise the first node would start a second cluster after a restart.
+                seed-nodes = [{{seeds}}]
+                roles = [{{roles}}]
+                app-version = "{{SoftwareVersion.Text}}"
+                # A planned hand-over mostly waits for these two intervals. Akka's defaults suit hundreds of nodes.
+                gossip-interval = 200ms
+                leader-actions-interval = 200ms
+                # An interrupted handshake can leave a half-open connection that prevents the join. The node then
+                # stops, and its next start opens new connections.
+                shutdown-after-unsuccessful-join-seed-nodes = 60s
+                # Hospitals and aggregators do not lead and do not count for the majority.
+                role.{{ClusterRole.Coordinating}}.min-nr-of-members = {{plan.Nodes.Length / 2 + 1}}
+                downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
+                split-brain-resolver { active-strategy = keep-majority, keep-majority.role = "{{ClusterRole.Coordinating}}",
+                    stable-after = {{plan.StableAfter.TotalMilliseconds}}ms }
+              }
+            }
+            """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());
+        akka.AddHocon(config, HoconAddMode.Prepend);
+        akka.AddSetup(Tls(new Admission(identity, IsWelcome, clock)));
+
+        // A hospital does not know which hospitals the hub admits. So it accepts all hospitals of the federation.
+        bool IsWelcome(Membership.Member peer)
+        {
+            if (peer.Role != Role.Hospital)
+                return peer.Role == Role.Hub;
+            return identity.Role != Role.Hub || plan.Hospitals.Contains(new HospitalId(peer.Name));
+        }
+    }
+
+    private static DotNettySslSetup Tls(Admission admission) => new(
+        Certificates.PrepareForTls(admission.Identity.FirstCertificate, admission.Identity.TlsKey),
+        suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
+        (certificate, _, peer, _, log) =>
+        {
+            var refusal = admission.RefusalOf(certificate);
+            if (refusal is not null)
+                log.Warning("{0} is not let in: {1}", peer, refusal);
+            return refusal is null;
+        });
+}

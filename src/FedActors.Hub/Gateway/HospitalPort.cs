@@ -1,0 +1,497 @@
+using System.Buffers;
+using System.Data.Common;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace FedActors.Hub.Gateway;
+
+/// <summary>
+/// The hub's only public port: HTTPS, with certificates on both sides. The certificate decides which paths exist.
+/// <code>
+///   hospitals     POST /v1/messages               a question, answered by the hospital gateway
+///                 GET  /v1/files/SHA256           a model or an open sum, from the byte that Range names
+///                 PUT  /v1/files/SHA256?from=N    an update that the hub has requested, from byte N
+///   people        all paths outside /v1           commands, see PortServices
+///   all members   GET  /v1/members?after=N        the members file, if its version is above N
+///   also invited  POST /v1/join                   a request for the office
+/// </code>
+/// A node that does not lead the hub answers 421, or names the leader in its answer to a question.
+/// Strangers, slow clients and floods cannot disturb the hospitals: each has its own limits.
+/// </summary>
+public sealed class HospitalPort : IAsyncDisposable
+{
+    /// <summary>Names the kind of message in a request or response.</summary>
+    public const string KindHeader = "Message";
+
+    /// <summary>In a response with status 409: the first byte that the hub misses.</summary>
+    public const string NextByteHeader = "Next-Byte";
+
+    /// <summary>The most connections that have not shown a valid certificate yet. A thousand hospitals behind one proxy
+    /// can connect at the same moment.</summary>
+    public const int MostUnproven = 1024;
+
+    /// <summary>The most connections of one hospital. It needs four: for messages and files, in both directions. Each
+    /// connection carries one request at a time, so this also limits a flood of requests.</summary>
+    public const int MostOfOneHospital = 16;
+
+    /// <summary>A hospital replaces each connection after this time. An open connection outlasts its certificate by at
+    /// most this time.</summary>
+    public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
+
+    private const int LongestMessage = 1 << 17;
+    private const int PieceBytes = 1 << 18;
+    private const int BufferBytes = 1 << 20;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    // Longer than any question may wait for its answer.
+    private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
+
+    private readonly ConnectionLimit<IPAddress> _unproven = new(MostUnproven, MostUnproven);
+    private readonly ConnectionLimit<SitePublicKey> _proven = new(MostOfOneHospital, int.MaxValue);
+    private readonly WebApplication _web;
+    private readonly MemberIdentity _identity;
+    private readonly WaitingRequests? _requests;
+    private readonly Admission _admission;
+    private readonly IActorRef _gateway;
+    private readonly HospitalFiles _files;
+    private readonly ILoggingAdapter _log;
+    private readonly OwnCertificate _own;
+    private long _refusalLogged;
+
+    private HospitalPort(
+        IPEndPoint listen, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
+        ILoggingAdapter log, PortServices? services)
+    {
+        _identity = identity;
+        _own = new OwnCertificate(identity);
+        _gateway = gateway;
+        _files = files;
+        _log = log;
+        _requests = services?.Requests;
+        _admission = new Admission(identity, _ => true, clock);
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxRequestBodySize = LongestMessage;
+            // Reading, encrypting and sending a file then overlap.
+            kestrel.Limits.MaxResponseBufferSize = BufferBytes;
+            kestrel.Limits.RequestHeadersTimeout = Patience;
+            kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(2);
+            kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(1000, 2 * Patience);
+            // Each piece of a file has its own time limit. See SendFileAsync.
+            kestrel.Limits.MinResponseDataRate = null;
+            kestrel.Listen(listen, Secure);
+        });
+        builder.WebHost.UseSockets(sockets =>
+        {
+            sockets.MaxWriteBufferSize = BufferBytes;
+            sockets.CreateBoundListenSocket = Bind;
+        });
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>, LargeBlocks>();
+        builder.Services.AddSingleton<IHostLifetime, WithoutSignals>();
+        services?.AddServices(builder.Services);
+        _web = builder.Build();
+        if (services is not null)
+            _web.MapWhen(TryAdmitCommand, services.AnswerPeople);
+        _web.Run(AnswerAsync);
+
+        static Socket Bind(EndPoint endpoint)
+        {
+            // The system notices that a machine has vanished, and accepted connections inherit these options.
+            var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 10);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+            socket.Bind(endpoint);
+            return socket;
+        }
+    }
+
+    /// <summary>The port that hospitals connect to.</summary>
+    public int Port { get; private set; }
+
+    /// <param name="host">An address of this machine, or its name.</param>
+    /// <param name="port">0: the system chooses a port.</param>
+    /// <exception cref="IOException">Another program uses the port, or the address does not belong to this
+    /// machine.</exception>
+    public static async Task<HospitalPort> OpenAsync(
+        string host, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
+        ILoggingAdapter log, PortServices? services = null)
+    {
+        var address = IPAddress.TryParse(host, out var known) ? known : (await Dns.GetHostAddressesAsync(host))[0];
+        // Debian gives a machine's own name a loopback address, which no hospital can reach.
+        if (known is null && IPAddress.IsLoopback(address)
+            && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
+            address = IPAddress.Any;
+        var hospitals = new HospitalPort(new IPEndPoint(address, port), identity, gateway, files, clock, log, services);
+        try
+        {
+            await hospitals._web.StartAsync();
+        }
+        catch
+        {
+            await hospitals._web.DisposeAsync();
+            throw;
+        }
+        hospitals.Port = new Uri(hospitals._web.Urls.Single()).Port;
+        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hospitals.Port));
+        return hospitals;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // Hospitals keep requests open. Do not wait for them.
+        await _web.StopAsync(new CancellationToken(canceled: true));
+        await _web.DisposeAsync();
+    }
+
+    private void Secure(ListenOptions listen)
+    {
+        listen.Protocols = HttpProtocols.Http1;
+        listen.Use(next => connection => LimitUnprovenAsync(next, connection));
+        listen.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            HandshakeTimeout = Patience,
+            OnConnection = context => new(new SslServerAuthenticationOptions
+            {
+                EnabledSslProtocols = SslProtocols.Tls13,
+                AllowTlsResume = false,
+                ClientCertificateRequired = true,
+                ServerCertificateContext = _own.Newest,
+                CertificateChainPolicy = Certificates.PolicyOf(_identity.Members.Root),
+                RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                    IsAdmitted(shown as X509Certificate2, context.Connection.RemoteEndPoint),
+            }),
+        });
+        listen.Use(next => connection => LimitProvenAsync(next, connection));
+    }
+
+    private async Task LimitUnprovenAsync(ConnectionDelegate next, ConnectionContext connection)
+    {
+        var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
+        using var place = _unproven.Enter(address, () =>
+            Abort(connection, $"more than {MostUnproven} connections have not shown a certificate yet"));
+        connection.Items[_unproven] = place;
+        await next(connection);
+    }
+
+    private async Task LimitProvenAsync(ConnectionDelegate next, ConnectionContext connection)
+    {
+        ((IDisposable)connection.Items[_unproven]!).Dispose();
+        var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
+        var peer = new Peer(Certificates.NameOf(shown), Certificates.KeyOf(shown), shown);
+        using var place = _proven.Enter(peer.Key, () =>
+            Abort(connection, $"{peer.Name} has more than {MostOfOneHospital} connections"));
+        connection.Items[typeof(Peer)] = peer;
+        if (FindRole(peer) == Role.Hospital)
+        {
+            connection.ConnectionClosed.Register(() =>
+                _gateway.Tell(new HospitalGateway.Disconnected(peer.Hospital, null)));
+            await next(connection);
+            return;
+        }
+        // A person's request can last for hours, such as watching a job. A revocation ends it.
+        _identity.Changed += EndIfRevoked;
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            _identity.Changed -= EndIfRevoked;
+        }
+
+        void EndIfRevoked()
+        {
+            if (_identity.Members.Revokes(peer.Key))
+                Abort(connection, $"{peer.Name} is not a member any more");
+        }
+    }
+
+    private void Abort(ConnectionContext connection, string reason)
+    {
+        LogRefusal(connection.RemoteEndPoint, reason);
+        connection.Abort();
+    }
+
+    private bool IsAdmitted(X509Certificate2? shown, EndPoint? address)
+    {
+        var refusal = shown is not null && Certificates.IsInvitation(shown)
+            ? CheckInvitation(shown)
+            : _admission.RefusalOf(shown);
+        if (refusal is null)
+            return true;
+        LogRefusal(address, refusal);
+        return false;
+    }
+
+    private string? CheckInvitation(X509Certificate2 shown)
+    {
+        var members = _identity.Members;
+        // An admitted hospital may start its node weeks later. It then fetches its first members file.
+        var isGranted = members.List.UsedInvitations.Contains(shown.SerialNumber)
+            && members.List.Find(Certificates.NameOf(shown)) is not null;
+        var at = isGranted ? shown.NotBefore + Certificates.Slack : _admission.Clock.GetUtcNow();
+        return Certificates.FaultOf(shown, members.Root, Certificates.ClientUsage, at, "")?.What;
+    }
+
+    private void LogRefusal(object? address, string reason)
+    {
+        // One line a second is enough to find the cause. A flood must not fill the disk.
+        var (now, last) = (Environment.TickCount64, Interlocked.Read(ref _refusalLogged));
+        if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
+            _log.Warning("A connection from {Address} is refused: {Reason}", address, PeerText.Safe(reason));
+    }
+
+    private static Peer FindPeer(HttpContext context) =>
+        (Peer)context.Features.Get<IConnectionItemsFeature>()!.Items[typeof(Peer)]!;
+
+    private bool TryAdmitCommand(HttpContext context)
+    {
+        var peer = FindPeer(context);
+        if (context.Request.Path.StartsWithSegments("/v1"))
+            return false;
+        if (FindRole(peer) is not { } role || role is Role.Hub or Role.Hospital)
+            return false;
+        context.Features.Set(new Person(peer.Name, role, peer.Key));
+        return true;
+    }
+
+    private async Task<int> RouteAsync(HttpContext context, Peer peer)
+    {
+        var method = context.Request.Method;
+        var path = context.Request.Path.Value!.Split('/');
+        var role = FindRole(peer);
+        var isInvited = Certificates.IsInvitation(peer.Certificate) && CheckInvitation(peer.Certificate) is null;
+        return (method, path) switch
+        {
+            ("POST", ["", "v1", "join"]) when role is not null || isInvited => await TakeRequestAsync(context, peer),
+            ("GET", ["", "v1", "members"]) when role is not null => await SendNewerMembersAsync(context),
+            _ when role != Role.Hospital => StatusCodes.Status403Forbidden,
+            ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, peer),
+            (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
+            ("GET", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
+                await SendFileAsync(context, peer, file),
+            ("PUT", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
+                await TakeFileAsync(context, peer, file),
+            _ => StatusCodes.Status404NotFound,
+        };
+    }
+
+    private async Task AnswerAsync(HttpContext context)
+    {
+        var peer = FindPeer(context);
+        try
+        {
+            var status = await RouteAsync(context, peer);
+            if (context.Response.HasStarted)
+                return;
+            context.Response.StatusCode = status;
+            if (status == StatusCodes.Status403Forbidden)
+                context.Response.Headers.Connection = "close";
+        }
+        catch (Microsoft.AspNetCore.Http.BadHttpRequestException refused) when (!context.Response.HasStarted)
+        {
+            context.Response.StatusCode = refused.StatusCode;
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The connection has failed, or the client was too slow. If it can, it continues later.
+            context.Abort();
+        }
+        // The web server would answer 500 and log nothing. The exception's message could quote data.
+        catch (Exception e)
+        {
+            _log.Error("{Number}: an unexpected error ended a {Method} request of {Member}: {Place}",
+                FaultNumber.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
+            if (context.Response.HasStarted)
+                context.Abort();
+            else
+            {
+                context.Response.Headers.Clear();
+                context.Response.StatusCode = StatusCodes.Status500InternalServerError;
+            }
+        }
+    }
+
+    // Null if the peer is no member now. A new members file, and the end of a certificate, also count for connections
+    // that are already open.
+    private Role? FindRole(Peer peer)
+    {
+        if (_admission.Clock.GetUtcNow() > peer.ValidUntil + ConnectionLifetime)
+            return null;
+        return _identity.Members.Find(peer.Name, peer.Key)?.Role;
+    }
+
+    private async Task<int> SendNewerMembersAsync(HttpContext context)
+    {
+        if (!int.TryParse(context.Request.Query["after"], out var known))
+            return StatusCodes.Status400BadRequest;
+        return _identity.Roster.Version > known ? await SendMembersAsync(context) : StatusCodes.Status204NoContent;
+    }
+
+    private async Task<int> SendMembersAsync(HttpContext context)
+    {
+        var bytes = _identity.Members.Bytes;
+        context.Response.ContentLength = bytes.Length;
+        await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
+        return StatusCodes.Status200OK;
+    }
+
+    private async Task<int> TakeRequestAsync(HttpContext context, Peer peer)
+    {
+        if (_requests is null)
+            return StatusCodes.Status404NotFound;
+        using var bytes = new MemoryStream();
+        await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
+        try
+        {
+            var answer = _requests.Take(MembershipJson.Parse<JoinRequest>(bytes.ToArray()), peer.Certificate);
+            if (answer == JoinAnswer.InvitationUsed)
+                LogRefusal(context.Connection.RemoteIpAddress, $"the invitation of {peer.Name} is used again");
+            return answer switch
+            {
+                JoinAnswer.Waiting => StatusCodes.Status202Accepted,
+                JoinAnswer.Admitted => await SendMembersAsync(context),
+                JoinAnswer.InvitationUsed => StatusCodes.Status409Conflict,
+                _ => StatusCodes.Status400BadRequest,
+            };
+        }
+        catch (JsonException)
+        {
+            return StatusCodes.Status400BadRequest;
+        }
+        catch (DbException)
+        {
+            return StatusCodes.Status503ServiceUnavailable;
+        }
+    }
+
+    private async Task<int> ExchangeAsync(HttpContext context, Peer member)
+    {
+        using var bytes = new MemoryStream();
+        await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
+        if (!WireSerializer.TryRead($"{context.Request.Headers[KindHeader]}", bytes.ToArray(), out var message, out _)
+            || message is not SessionProtocol.IQuestion question || question.Hospital != member.Hospital)
+            return StatusCodes.Status400BadRequest;
+        try
+        {
+            var answer = await _gateway.Ask<IWireMessage>(question, AnswerLimit, context.RequestAborted);
+            context.Response.Headers[KindHeader] = WireSerializer.ManifestOf(answer);
+            var body = WireSerializer.Write(answer);
+            context.Response.ContentLength = body.Length;
+            await context.Response.Body.WriteAsync(body, context.RequestAborted);
+            return StatusCodes.Status200OK;
+        }
+        catch (AskTimeoutException)
+        {
+            return StatusCodes.Status503ServiceUnavailable;
+        }
+        finally
+        {
+            if (context.RequestAborted.IsCancellationRequested)
+                _gateway.Tell(new HospitalGateway.Disconnected(member.Hospital, question));
+        }
+    }
+
+    private async Task<int> SendFileAsync(HttpContext context, Peer member, Digest name)
+    {
+        if (_files.Find(member.Hospital, name) is not { } file)
+            return StatusCodes.Status404NotFound;
+        var from = context.Request.GetTypedHeaders().Range?.Ranges.FirstOrDefault()?.From ?? 0;
+        if (from > file.Length)
+            return StatusCodes.Status416RangeNotSatisfiable;
+        var response = context.Response;
+        response.StatusCode = StatusCodes.Status206PartialContent;
+        // A hospital that already has all bytes gets an empty rest, so that it learns the length.
+        response.Headers.ContentRange = $"bytes {Math.Min(from, file.Length - 1)}-{file.Length - 1}/{file.Length}";
+        response.ContentLength = file.Length - from;
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        for (var next = (int)from; next < file.Length;)
+        {
+            if (FindRole(member) is null)
+                throw new IOException("The hospital is not a member any more.");
+            var length = Math.Min(PieceBytes, file.Length - next);
+            file.AsSpan(next, length).CopyTo(response.BodyWriter.GetSpan(length));
+            response.BodyWriter.Advance(length);
+            patience.CancelAfter(2 * Patience);
+            await response.BodyWriter.FlushAsync(patience.Token);
+            next += length;
+            _files.NoteSent(member.Hospital, name, next);
+        }
+        return StatusCodes.Status206PartialContent;
+    }
+
+    private async Task<int> TakeFileAsync(HttpContext context, Peer member, Digest name)
+    {
+        if (!long.TryParse(context.Request.Query["from"], out var from) || from < 0)
+            return StatusCodes.Status400BadRequest;
+        context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
+        switch (await _files.TakeAsync(member.Hospital, name, from, context.Request.Body, context.RequestAborted))
+        {
+            case null:
+                return StatusCodes.Status201Created;
+            case < 0:
+                return StatusCodes.Status404NotFound;
+            case var next:
+                context.Response.Headers[NextByteHeader] = $"{next}";
+                return StatusCodes.Status409Conflict;
+        }
+    }
+
+    /// <summary>Makes Kestrel read and write up to 32 KB at once instead of 4 KB. Large files travel faster.
+    /// Connections without data hold no block.</summary>
+    private sealed class LargeBlocks : IMemoryPoolFactory<byte>
+    {
+        public MemoryPool<byte> Create(MemoryPoolOptions? options) => new Pool();
+
+        private sealed class Pool : MemoryPool<byte>
+        {
+            private const int BlockBytes = 1 << 15;
+
+            public override int MaxBufferSize => Shared.MaxBufferSize;
+
+            public override IMemoryOwner<byte> Rent(int minBufferSize = -1) =>
+                Shared.Rent(Math.Max(minBufferSize, BlockBytes));
+
+            protected override void Dispose(bool disposing) { }
+        }
+    }
+
+    private sealed record Peer(string Name, SitePublicKey Key, X509Certificate2 Certificate)
+    {
+        public HospitalId Hospital { get; } = new(Name);
+
+        public DateTimeOffset ValidUntil { get; } = Certificate.NotAfter;
+    }
+
+    // Signals belong to the node's host. The port must stay open until the hub has handed over its work.
+    private sealed class WithoutSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,13 @@
+using FedActors.Actors.Membership;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FedActors.Hub.Gateway;
+
+/// <summary>What the hub's port offers besides the hospitals' messages and files.</summary>
+/// <param name="Requests">Takes requests for the office.</param>
+/// <param name="AddServices">Adds the services that <paramref name="AnswerPeople"/> needs.</param>
+/// <param name="AnswerPeople">Builds the pipeline for people's commands. Each request has the feature
+/// <see cref="Core.Identity.Person"/>: a person who is a member now.</param>
+public sealed record PortServices(
+    WaitingRequests Requests, Action<IServiceCollection> AddServices, Action<IApplicationBuilder> AnswerPeople);

@@ -1,0 +1,89 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Akka.Actor;
+using FedActors.Actors.Site;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Hub.Gateway;
+
+/// <summary>
+/// Hospitals on other nodes, behind the <see cref="HospitalGateway"/>. A message to a hospital that is away for a
+/// moment waits for it. A hospital that is away for longer than the hub's patience is gone: no round waits for it.
+/// </summary>
+/// <param name="members">The hospitals of the federation at this moment, sorted.</param>
+/// <param name="patience">How long a hospital may be away.</param>
+public sealed class RemoteHospitals(
+    Func<ImmutableArray<HospitalId>> members, TimeSpan patience, TimeProvider clock) : IHospitalDirectory
+{
+    private readonly DateTimeOffset _start = clock.GetUtcNow();
+    private readonly ConcurrentDictionary<HospitalId, (DateTimeOffset At, bool IsLost)> _heard = new();
+    private readonly ConcurrentDictionary<HospitalId, string> _versions = new();
+    private IActorRef _gateway = ActorRefs.Nobody;
+
+    public TimeSpan Patience => patience;
+
+    public ImmutableArray<HospitalId> Members => members();
+
+    /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
+    public ImmutableHashSet<HospitalId> Suspended { get; set; } = [];
+
+    /// <summary>The files of the gateway; null until the gateway serves these hospitals.</summary>
+    internal HospitalFiles? Files { get; set; }
+
+    /// <summary>Set once, before the first round.</summary>
+    public void Open(IActorRef gateway) => _gateway = gateway;
+
+    /// <summary>The version of a hospital's software; empty if it has not connected yet.</summary>
+    public string VersionOf(HospitalId hospital) => _versions.GetValueOrDefault(hospital, "");
+
+    /// <summary>When a hospital was last heard, or null.</summary>
+    public DateTimeOffset? LastHeard(HospitalId hospital) =>
+        _heard.TryGetValue(hospital, out var last) && last.At != default ? last.At : null;
+
+    /// <summary>Whether a round can invite the hospital now.</summary>
+    public bool IsAttached(HospitalId hospital) => ExplainAbsence(hospital) is null;
+
+    public string? ExplainAbsence(HospitalId hospital) =>
+        !HospitalSet.Holds(Members, hospital) ? "no member any more"
+        : Suspended.Contains(hospital) ? "suspended"
+        : !_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience ? "away"
+        : null;
+
+    public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
+        || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;
+
+    public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
+    {
+        if (IsGone(hospital))
+            return false;
+        _gateway.Tell(new HospitalGateway.Say(hospital, message), sender);
+        return true;
+    }
+
+    public long CountSumBytesSent(string job) => Files?.CountSumBytesSent(job) ?? 0;
+
+    public SchedulerProtocol.HospitalView Describe(HospitalId hospital) =>
+        new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
+        {
+            Version = VersionOf(hospital),
+        };
+
+    internal void Hear(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
+
+    // The text comes from another node and is shown to operators.
+    internal void HearVersion(HospitalId hospital, string version) =>
+        _versions[hospital] =
+            version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
+
+    /// <summary>The hospital's key has changed. The open round must not wait for its signatures.</summary>
+    internal void Forget(HospitalId hospital) => _heard[hospital] = (default, true);
+
+    /// <summary>The hospital's connection has ended. The hospital may return at any moment.</summary>
+    internal void Lose(HospitalId hospital)
+    {
+        if (_heard.TryGetValue(hospital, out var last))
+            _heard[hospital] = (last.At, true);
+    }
+}

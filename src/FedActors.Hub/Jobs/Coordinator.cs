@@ -1,0 +1,41 @@
+using Akka.Actor;
+using FedActors.Actors.Site;
+using FedActors.Core.Hub;
+using FedActors.Core.Machines;
+
+namespace FedActors.Hub.Jobs;
+
+/// <summary>
+/// Runs one job: see <see cref="CoordinatorMachine"/>. Parent: JobScheduler at a hub, none in a simulation. Children:
+/// one RoundSupervisor at a time. Persistence id: <c>coordinator-{job}</c> at a hub, <c>coordinator</c> in a
+/// simulation.
+/// </summary>
+public sealed class Coordinator : JournalingActor
+{
+    private readonly HubServices _hub;
+
+    public Coordinator(HubServices hub, string id) : base(new CoordinatorMachine(hub.ToContext(), id), hub.Clock, hub)
+    {
+        _hub = hub;
+        PersistenceId = id;
+        JournalPluginId = hub.Journal;
+    }
+
+    public override string PersistenceId { get; }
+
+    public static Props Props(HubServices hub, string id = "coordinator") =>
+        Akka.Actor.Props.Create<Coordinator>(hub, id);
+
+    protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
+
+    protected override void CarryOut(Effect effect)
+    {
+        if (effect is CoordinatorMachine.StartSupervisor start)
+        {
+            var hub = _hub with { Identity = _hub.Identity?.AtThisMoment() };
+            Host.Start(start.Child, RoundSupervisor.Props(start.Id, start.Rules, hub));
+        }
+        else
+            base.CarryOut(effect);
+    }
+}

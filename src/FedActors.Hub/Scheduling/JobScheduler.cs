@@ -1,0 +1,59 @@
+using Akka.Actor;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Actors.Transport;
+using FedActors.Core.Hub;
+using FedActors.Core.Machines;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// Keeps a hub's jobs: see <see cref="SchedulerMachine"/>. Parent: the hub. Children: a Coordinator for each unfinished
+/// job, and a short-lived one for each question about an ended job. Persistence id: <c>scheduler</c>.
+/// </summary>
+public sealed class JobScheduler : JournalingActor
+{
+    private readonly HubServices _hub;
+    private readonly RemoteHospitals _hospitals;
+
+    public JobScheduler(HubServices hub, RemoteHospitals hospitals)
+        : base(new SchedulerMachine(hub.ToContext(), FederationJob.Parse), hub.Clock, hub)
+    {
+        _hub = hub;
+        _hospitals = hospitals;
+        JournalPluginId = hub.Journal;
+        SnapshotPluginId = DatabaseSnapshots.FindPlugin(Context.System);
+    }
+
+    public override string PersistenceId => "scheduler";
+
+    public static Props Props(HubServices hub, RemoteHospitals hospitals) =>
+        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals);
+
+    protected override void CarryOut(Effect effect)
+    {
+        switch (effect)
+        {
+            case SchedulerMachine.StartCoordinator start:
+                Host.Start(start.Child, Coordinator.Props(_hub, SchedulerMachine.NameJournal(start.Job)));
+                break;
+            case SchedulerMachine.StartAudit audit:
+                var journal = SchedulerMachine.NameJournal(audit.Job);
+                Host.Start(audit.Child, JournalAudit.Props(_hub.Journal, journal, Host.Find(audit.Asker)));
+                break;
+            case SchedulerMachine.SetSuspended suspended:
+                _hospitals.Suspended = suspended.Hospitals;
+                break;
+            case SchedulerMachine.CountAttempt { Committed: { } record }:
+                NodeMetrics.Count(record);
+                break;
+            case SchedulerMachine.CountAttempt:
+                NodeMetrics.CountFailure();
+                break;
+            default:
+                base.CarryOut(effect);
+                break;
+        }
+    }
+}

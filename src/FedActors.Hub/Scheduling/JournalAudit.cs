@@ -1,0 +1,55 @@
+using Akka.Actor;
+using Akka.Persistence;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// Reads a job's journal again from its first event and writes nothing. The actor stops after its answer. Parent: the
+/// job scheduler. Children: none.
+/// </summary>
+internal sealed class JournalAudit : ReceivePersistentActor
+{
+    private readonly List<Digest> _links = [];
+    private readonly IActorRef _asker;
+    private FederationState _state = FederationState.Empty;
+
+    public JournalAudit(string journal, string id, IActorRef asker)
+    {
+        (JournalPluginId, PersistenceId, _asker) = (journal, id, asker);
+        Recover<FederationEvent>(Apply);
+        Recover<RecoveryCompleted>(_ =>
+        {
+            _asker.Tell(_links.Count > 0
+                ? new SchedulerProtocol.Audited([.. _links])
+                : Refused(ExitCode.NotReady, FaultNumber.NothingCommitted, "The journal has no event yet.",
+                    "Try again after the job has started."));
+            Context.Stop(Self);
+        });
+    }
+
+    public override string PersistenceId { get; }
+
+    public static Props Props(string journal, string id, IActorRef asker) =>
+        Akka.Actor.Props.Create<JournalAudit>(journal, id, asker);
+
+    private void Apply(FederationEvent @event)
+    {
+        _state = _state.Apply(@event);
+        if (@event is FederationEvent.JobAccepted or FederationEvent.RoundCommitted)
+            _links.Add(_state.Link);
+    }
+
+    // Akka stops the actor after this call.
+    protected override void OnRecoveryFailure(Exception reason, object? message = null) => _asker.Tell(
+        Refused(ExitCode.VerificationFailed, FaultNumber.JournalAltered,
+            $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from the "
+                + $"events before it: {reason.Message}",
+            "Keep a copy of this database for the investigation. Then restore the last good backup."));
+
+    private SchedulerProtocol.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
+        new(exitCode, [new Fault(number, what, $"journal of {PersistenceId}", fix)]);
+}

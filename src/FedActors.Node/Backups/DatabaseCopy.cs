@@ -1,0 +1,67 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using Microsoft.Data.Sqlite;
+
+namespace FedActors.Node.Backups;
+
+/// <summary>Copies a node's database as it is at one moment, while the node goes on writing.</summary>
+internal static class DatabaseCopy
+{
+    /// <summary>The name of the SQLite file in a data folder.</summary>
+    public const string FileName = "state.db";
+
+    /// <summary>Writes nothing if the node has no SQLite file yet.</summary>
+    /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
+    /// <exception cref="SqliteException">The file cannot be read.</exception>
+    public static void Write(NodePlan node, string copy)
+    {
+        if (node.Storage.Postgresql is { } server)
+        {
+            Run("pg_dump", server, "--format=custom", "--compress=0", $"--file={copy}");
+            return;
+        }
+        var file = Path.Combine(node.Data, FileName);
+        if (!File.Exists(file))
+            return;
+        var settings = new SqliteConnectionStringBuilder { DataSource = file, Pooling = false };
+        using var connection = new SqliteConnection(settings.ToString());
+        connection.Open();
+        // Unlike a copy of the pages, this leaves out deleted rows, such as the sums of ended jobs.
+        connection.Execute("VACUUM INTO $copy", ("$copy", copy));
+    }
+
+    /// <summary>Fills an empty database on a server, in one transaction.</summary>
+    /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
+    public static void Load(string copy, PostgresPlan server) =>
+        Run("pg_restore", server, "--single-transaction", "--no-owner", "--no-privileges", "--dbname=", copy);
+
+    // The login travels in the environment, because every user can read a command line.
+    private static void Run(string program, PostgresPlan server, params string[] arguments)
+    {
+        var start = new ProcessStartInfo(program, ["--no-password", .. arguments]) { RedirectStandardError = true };
+        start.Environment["PGHOST"] = server.Host;
+        start.Environment["PGPORT"] = $"{server.Port}";
+        start.Environment["PGDATABASE"] = server.Database;
+        start.Environment["PGUSER"] = server.User;
+        start.Environment["PGSSLMODE"] = server.Tls ? "verify-full" : "disable";
+        if (server.PasswordFile.Length > 0)
+            start.Environment["PGPASSWORD"] = PrivateFile.ReadPassword(server.PasswordFile);
+        if (server.RootCertificate.Length > 0)
+            start.Environment["PGSSLROOTCERT"] = server.RootCertificate;
+        try
+        {
+            using var process = Process.Start(start)!;
+            // Further lines can quote a row.
+            var firstLine = process.StandardError.ReadToEnd().Split('\n')[0];
+            process.WaitForExit();
+            if (process.ExitCode != 0)
+                throw new IOException(firstLine);
+        }
+        catch (Win32Exception)
+        {
+            throw new IOException($"The program {program} is not on the PATH. Install PostgreSQL's client programs.");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using Microsoft.Data.Sqlite;
+
+namespace FedActors.Node.Backups;
+
+/// <summary>
+/// Takes a backup of a hub or a hospital. The node may be running. A backup holds only what is listed here. So it holds
+/// no snapshot, no marks of patients, no list of opt-outs, and no folder of a training program.
+/// </summary>
+public static class NodeBackup
+{
+    /// <summary>The parts of a hospital's data folder that need no lock: each file is replaced as a whole.</summary>
+    private static readonly string[] PlainParts = ["results", "own", "holdout-key", "patients.json"];
+
+    // Beside the keys that end with "-file".
+    private static readonly string[] KeysOfFiles = ["policy", "dictionary", "root-certificate", "certificate", "key"];
+
+    /// <param name="file">A new file.</param>
+    /// <exception cref="FaultException">FA-8400: no backup was written. Other faults: a part of the node is damaged.
+    /// </exception>
+    public static BackupManifest Write(NodePlan node, string file, string passphrase, TimeProvider clock)
+    {
+        if (File.Exists(file))
+            throw Fail("The file exists, and may be the only backup", file, "Give --out a new name.");
+        new UnfinishedRestore(node.Data).ThrowIfMarked();
+        var manifest = new BackupManifest(new IdentityFolder(node.Identity).ReadOwner(), clock.GetUtcNow(),
+            SoftwareVersion.Text, node.Storage.Provider, [.. ListNamedFiles(node)]);
+        try
+        {
+            PrivateFile.MakeFolder(node.Data);
+            using var folder = new BackupFolder(node.Data);
+            BackupFolder.Copy(node.File, folder.NodeFile);
+            foreach (var (place, path) in manifest.Settings.Index())
+                BackupFolder.Copy(Locate(node.File, path), folder.LocateSetting(place));
+            CopyIdentity(node, folder);
+            // The journal comes first. The ledger and the record then have everything that the journal has.
+            DatabaseCopy.Write(node, folder.Database);
+            if (node.Hospital is not null)
+                CopyHospital(node, folder, clock);
+            folder.Seal(manifest, file, passphrase);
+            return manifest;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or SqliteException)
+        {
+            throw Fail(e.Message.TrimEnd('.'), file, "Run the command as the user that runs the node. Check that "
+                + "this user may write the file, and that its disk and that of the node have free space.");
+        }
+    }
+
+    /// <summary>The place of a file that a node file names.</summary>
+    internal static string Locate(string nodeFile, string path) =>
+        Path.Combine(Path.GetDirectoryName(Path.GetFullPath(nodeFile))!, path);
+
+    private static IEnumerable<string> ListNamedFiles(NodePlan node) => NodeFile.ListSettings(node.File)
+        .Where(setting => NamesFile(setting.Key) && File.Exists(Locate(node.File, setting.Value)))
+        .Select(setting => setting.Value).Distinct();
+
+    private static bool NamesFile(string key) =>
+        key.EndsWith("-file", StringComparison.Ordinal) || KeysOfFiles.Contains(key.Split('.')[^1]);
+
+    // The identity's folder may hold other things too.
+    private static void CopyIdentity(NodePlan node, BackupFolder folder)
+    {
+        foreach (var file in new IdentityFolder(node.Identity).Files)
+            BackupFolder.Copy(file, Path.Combine(folder.Identity, Path.GetFileName(file)));
+    }
+
+    private static void CopyHospital(NodePlan node, BackupFolder folder, TimeProvider clock)
+    {
+        foreach (var part in PlainParts)
+            BackupFolder.Copy(Path.Combine(node.Data, part), Path.Combine(folder.Data, part));
+        new StudyBookFile(node.Data).CopyTo(new StudyBookFile(folder.Data));
+        new ReleaseFile(node.Data, clock).CopyTo(new ReleaseFile(folder.Data, clock));
+        if (node.Hospital!.Privacy?.Ledger is not { } ledger)
+            return;
+        HoldoutKeyFile.Write(
+            HoldoutKeyFile.BesideLedger(folder.Ledger), HoldoutKeyFile.Read(HoldoutKeyFile.BesideLedger(ledger)));
+        // The node may be writing a record, which then looks damaged for a moment.
+        if (CopyLedger(ledger, folder.Ledger) is not null && CopyLedger(ledger, folder.Ledger) is { } damage)
+            throw new FaultException(ExitCode.Failed, damage);
+    }
+
+    private static Fault? CopyLedger(string ledger, string copy)
+    {
+        File.Delete(copy);
+        BackupFolder.Copy(ledger, copy);
+        return LedgerReading.Of(copy).Damage?.ToFault(ledger);
+    }
+
+    private static FaultException Fail(string why, string file, string fix) =>
+        new(ExitCode.Failed, new Fault(FaultNumber.BackupFailed, $"No backup was written: {why}.", file, fix));
+}

@@ -1,0 +1,249 @@
+using System.Data.Common;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Actors.Site;
+using FedActors.Actors.Storage;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Node.Backups;
+
+/// <summary>
+/// Puts a backup in place of a stopped node. It deletes nothing. Settings, keys and a newer ledger stay if they are
+/// still there, and other state is moved aside. Use each object once.
+/// </summary>
+/// <param name="nodeFile">The backup's node file is written there if it is missing.</param>
+/// <param name="person">Who restores, for the record of releases.</param>
+public sealed class NodeRestore(string nodeFile, string person, TimeProvider clock)
+{
+    private const string Database = DatabaseCopy.FileName;
+
+    // Everything in a data folder that belongs to one history.
+    private static readonly string[] State =
+    [
+        "studies", "releases.jsonl", "releases.head", "results", "own", "spool", "holdout-key", "patients.json",
+        Database, $"{Database}-wal", $"{Database}-shm",
+    ];
+
+    private readonly List<string> _notes = [];
+    private readonly List<string> _newSettings = [];
+    private readonly string _aside = $"replaced-{clock.GetUtcNow():yyyyMMdd-HHmmss-fff}";
+
+    /// <summary>Whether the node may have state already.</summary>
+    public bool Replaces { get; init; }
+
+    /// <summary>Whether the database on the server has survived, and stays as it is.</summary>
+    public bool KeepsDatabase { get; init; }
+
+    /// <exception cref="FaultException">FA-8401: the backup is damaged. FA-8402: it does not belong here. After these,
+    /// no file has changed. FA-8403: the restore was interrupted.</exception>
+    public RestoreReport Run(string file, string passphrase)
+    {
+        if (!File.Exists(file))
+            throw new FaultException(new Fault(FaultNumber.BackupUnreadable, "There is no such file.", file,
+                "Give the path of a backup that this user may read."));
+        try
+        {
+            using var backup = new BackupFolder(ChooseWorkFolder());
+            var manifest = backup.Open(file, passphrase);
+            var node = ReadNode(backup, manifest);
+            PrivateFile.MakeFolder(node.Data);
+            using var held = FolderLock.Hold(node.Data)
+                ?? throw Refuse("The node is running.", node.Data, "Stop it, and repeat the command.");
+            BackupFolder.DeleteLeftovers(NodeBackup.Locate(nodeFile, "."));
+            var keepsLedger = HasNewerLedger(node, backup);
+            var inTheWay = ListInTheWay(node, backup, keepsLedger);
+            var record = ReadLedger(keepsLedger ? node.Hospital!.Privacy!.Ledger : backup.Ledger)?.Head.Sequence;
+            if (node.Hospital is not null)
+                MarkGap(backup, manifest, record);
+            var unfinished = new UnfinishedRestore(node.Data);
+            unfinished.Mark();
+            Install(node, backup, inTheWay);
+            unfinished.Clear();
+            return new RestoreReport(manifest, node, record, [.. _notes]);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.RestoreRefused)
+        {
+            // A running node would use an old policy at once.
+            _newSettings.ForEach(File.Delete);
+            throw;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or DbException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.RestoreFailed,
+                $"The restore is not complete: {e.Message.TrimEnd('.')}.", nodeFile,
+                "Remove the cause, and repeat the command as the user that runs the node."));
+        }
+    }
+
+    // The node's user may be unable to write beside an existing node file.
+    private string ChooseWorkFolder()
+    {
+        try
+        {
+            return Directory.CreateDirectory(NodeFile.ReadPlaces(nodeFile).Data).FullName;
+        }
+        catch (FaultException)
+        {
+            return Directory.CreateDirectory(NodeBackup.Locate(nodeFile, ".")).FullName;
+        }
+    }
+
+    private NodePlan ReadNode(BackupFolder backup, BackupManifest manifest)
+    {
+        if (File.Exists(nodeFile))
+            RequireSameMember(manifest);
+        RestoreSetting(backup.NodeFile, nodeFile);
+        foreach (var (place, path) in manifest.Settings.Index())
+            RestoreSetting(backup.LocateSetting(place), NodeBackup.Locate(nodeFile, path));
+        var node = NodeFile.ReadPlaces(nodeFile);
+        RequireSameMember(manifest);
+        if (node.Storage.Provider != manifest.Storage)
+            throw Refuse($"The backup has a database of {Names.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
+                "Use the same provider. A restore does not convert a database.");
+        if (File.Exists(backup.Ledger) != node.Hospital?.Privacy is not null)
+            throw Refuse("Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
+                "Move the node file away. The restore then writes the backup's own.");
+        if (KeepsDatabase && node.Storage.Postgresql is null)
+            throw Refuse("The node has no database on a server.", "--keep-database", "Leave the option out.");
+        return node;
+    }
+
+    // It reads single keys, because the files that the node file names may still be missing.
+    private void RequireSameMember(BackupManifest manifest)
+    {
+        var settings = NodeFile.ListSettings(nodeFile).ToDictionary();
+        var folder = settings.GetValueOrDefault("node.identity", IdentityFolder.UsualName);
+        var identity = new IdentityFolder(NodeBackup.Locate(nodeFile, folder));
+        var hasOtherOwner = File.Exists(identity.KeyFile) && identity.ReadOwner() != manifest.Owner;
+        if (hasOtherOwner || settings.GetValueOrDefault("node.role") != Names.Of(manifest.Owner.Role))
+            throw Refuse($"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
+                "Give the right backup. Or give --config a path in an empty folder.");
+    }
+
+    private void RestoreSetting(string copy, string path)
+    {
+        if (!File.Exists(path))
+        {
+            BackupFolder.Copy(copy, path);
+            _newSettings.Add(path);
+        }
+        else if (!HasSameBytes(copy, path))
+        {
+            _notes.Add($"{path} differs from the backup, and was kept.");
+        }
+    }
+
+    private bool HasNewerLedger(NodePlan node, BackupFolder backup)
+    {
+        if (node.Hospital?.Privacy is not { Ledger: var path } || ReadLedger(path) is not { } present)
+            return false;
+        if (Contains(path, ReadLedger(backup.Ledger)!.Head))
+        {
+            _notes.Add($"{path} has all records of the backup's ledger, and was kept.");
+            return true;
+        }
+        if (Contains(backup.Ledger, present.Head) || present.Spent == default)
+            return false;
+        throw Refuse($"This ledger has spent {present.Spent}, and has other records than that of the backup.", path,
+            "Move it to an archive, and repeat the command. If it belongs to the same patients, add this amount to the "
+                + "reconciliation with --epsilon and --delta.");
+    }
+
+    private List<string> ListInTheWay(NodePlan node, BackupFolder backup, bool keepsLedger)
+    {
+        if (node.Storage.Postgresql is { } server && !KeepsDatabase && !PostgresDatabase.IsEmpty(server))
+            throw Refuse($"The database '{server.Database}' has tables.", server.Place,
+                "If it has survived, add --keep-database. Else stop all of its nodes, "
+                    + "and give them an empty database.");
+        var paths = State.Select(name => Path.Combine(node.Data, name)).ToList();
+        if (node.Hospital?.Privacy is { Ledger: var ledger })
+        {
+            var key = HoldoutKeyFile.BesideLedger(ledger);
+            if (!keepsLedger)
+                paths.Add(ledger);
+            if (!HasSameBytes(HoldoutKeyFile.BesideLedger(backup.Ledger), key))
+                paths.Add(key);
+        }
+        paths.RemoveAll(path => !Path.Exists(path));
+        if (paths.Count > 0 && !Replaces && !new UnfinishedRestore(node.Data).IsMarked)
+            throw Refuse("The node has state already, which may be newer than the backup.", paths[0],
+                "To go back to the backup, add --replace. The present state is then moved aside, not deleted.");
+        return paths;
+    }
+
+    // The marks are made before anything is in place. So no crash leaves an old book without them.
+    private void MarkGap(BackupFolder backup, BackupManifest manifest, long? ledgerRecord)
+    {
+        var results = new KeptResults(backup.Data);
+        new StudyBookFile(backup.Data).Write(book =>
+        {
+            var jobs = book.Studies.SelectMany(study => study.Jobs).Select(job => job.Name);
+            var finished = jobs.Where(results.Holds);
+            return new StudyEvent.Restored(clock.GetUtcNow(), manifest.TakenAt, ledgerRecord, [.. finished]);
+        });
+        new ReleaseFile(backup.Data, clock).Append(ReleaseEntry.DescribeGap(manifest.TakenAt, person));
+    }
+
+    private void Install(NodePlan node, BackupFolder backup, List<string> inTheWay)
+    {
+        if (node.Storage.Postgresql is { } server && !KeepsDatabase)
+            DatabaseCopy.Load(backup.Database, server);
+        MoveAside(node, inTheWay);
+        foreach (var name in State)
+            BackupFolder.Copy(Path.Combine(backup.Data, name), Path.Combine(node.Data, name));
+        if (node.Storage.Postgresql is null)
+            BackupFolder.Copy(backup.Database, Path.Combine(node.Data, Database));
+        if (node.Hospital?.Privacy is { Ledger: var ledger })
+        {
+            CopyIfMissing(HoldoutKeyFile.BesideLedger(backup.Ledger), HoldoutKeyFile.BesideLedger(ledger));
+            CopyIfMissing(backup.Ledger, ledger);
+        }
+        var identity = new IdentityFolder(node.Identity);
+        if (File.Exists(identity.KeyFile))
+            return;
+        PrivateFile.MakeFolder(identity.Location);
+        foreach (var file in identity.Files)
+            CopyIfMissing(Path.Combine(backup.Identity, Path.GetFileName(file)), file);
+    }
+
+    private void MoveAside(NodePlan node, List<string> paths)
+    {
+        if (paths.Count == 0)
+            return;
+        var folder = Path.Combine(node.Data, _aside);
+        PrivateFile.MakeFolder(folder);
+        foreach (var path in paths)
+        {
+            var target = Path.Combine(folder, Path.GetFileName(path));
+            if (Directory.Exists(path))
+                Directory.Move(path, target);
+            else
+                File.Move(path, target);
+        }
+        _notes.Add($"The former state is in {folder}. It may have records that the backup lacks.");
+    }
+
+    private static void CopyIfMissing(string copy, string path)
+    {
+        if (!File.Exists(path))
+            BackupFolder.Copy(copy, path);
+    }
+
+    // Up to the first damaged record. A reconciliation mends the rest.
+    private static PrivacyLedger? ReadLedger(string path) => LedgerReading.Of(path).Ledger;
+
+    private static bool Contains(string ledger, LedgerHead head)
+    {
+        using var file = File.OpenRead(ledger);
+        return LedgerReading.Of(file, until: head.Sequence).Ledger?.Head == head;
+    }
+
+    private static bool HasSameBytes(string copy, string path) =>
+        File.Exists(path) && File.ReadAllBytes(copy).AsSpan().SequenceEqual(File.ReadAllBytes(path));
+
+    private static FaultException Refuse(string what, string where, string fix) =>
+        new(new Fault(FaultNumber.RestoreRefused, $"{what} Nothing was replaced.", where, fix));
+}

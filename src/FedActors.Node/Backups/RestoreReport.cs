@@ -1,0 +1,10 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Configuration;
+
+namespace FedActors.Node.Backups;
+
+/// <summary>What a restore has done.</summary>
+/// <param name="LedgerRecord">The last record of the ledger that is now in place; null without a ledger.</param>
+/// <param name="Notes">What was kept or moved aside, in whole sentences.</param>
+public sealed record RestoreReport(
+    BackupManifest Backup, NodePlan Node, long? LedgerRecord, ImmutableArray<string> Notes);

@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+using System.Net;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Node.Configuration;
+
+public enum NodeRole { Hub = 1, Hospital = 2 }
+
+/// <summary>How a node writes its log.</summary>
+public enum LogFormat { Text = 1, Json = 2 }
+
+/// <summary>The checked content of a node file. All paths are absolute.</summary>
+/// <param name="File">The path that faults name.</param>
+/// <param name="Data">The folder of the journal, the models and the spool.</param>
+/// <param name="Identity">The folder of the private key and the members file.</param>
+/// <param name="Storage">The database for the journal and the models.</param>
+/// <param name="Hub">Null for a hospital.</param>
+/// <param name="Hospital">Null for a hub.</param>
+public sealed record NodePlan(
+    string File, NodeRole Role, string Data, string Identity, StoragePlan Storage, HubPlan? Hub,
+    HospitalPlan? Hospital)
+{
+    public LogFormat Log { get; init; } = LogFormat.Text;
+
+    /// <summary>Gets a message when a person is needed; null if nobody is told. The address may be a secret.</summary>
+    public Uri? Webhook { get; init; }
+}
+
+/// <param name="Listen">The address to listen on for hospitals. Empty for the host in the members file.</param>
+/// <param name="Patience">How long a hospital may be away before rounds continue without it.</param>
+/// <param name="Management">The management endpoint; null if it is off.</param>
+/// <param name="Address">This node's address for hospitals; null for the address in the members file.</param>
+/// <param name="Cluster">The hub's cluster; null for a hub of one node without members.</param>
+/// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it.</param>
+public sealed record HubPlan(
+    string Listen, TimeSpan Patience, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
+    int PetabridgePort)
+{
+    /// <summary>How long a job may go without a committed round before the webhook hears of it.</summary>
+    public TimeSpan StuckAfter { get; init; } = TimeSpan.FromMinutes(30);
+
+    // On Linux, only root may listen on ports below this one.
+    private const int FirstFreePort = 1024;
+    private const int DefaultManagementPort = 7072;
+
+    /// <summary>The management port if hospitals connect to <paramref name="address"/>; 0 if it is off.</summary>
+    public int ManagementPortBeside(HostPort address) =>
+        Management is null ? 0
+            : Management.Port ?? (address.Port < FirstFreePort ? DefaultManagementPort : address.Port + 1);
+
+    /// <summary>A fault if two services would use the same port; else null.</summary>
+    /// <param name="file">The path of the node file, for the fault.</param>
+    public Fault? PortTakenTwice(HostPort address, string file)
+    {
+        (int Port, string Key)[] ports =
+        [
+            (address.Port, "address"), (ManagementPortBeside(address), "management.port"),
+            (Cluster?.Self.Port ?? 0, "cluster.self"),
+        ];
+        var taken = ports.GroupBy(one => one.Port, one => one.Key)
+            .FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
+        return taken is null ? null : new Fault(FaultNumber.PortTakenTwice,
+            $"Port {taken.Key} is set for {string.Join(" and for ", taken)}.",
+            $"{file}: node.hub.{taken.Last()}",
+            "Write another port. "
+            + "For the management port, auto is one above the hospitals' port, or 7072 if that is below 1024.");
+    }
+
+    /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>
+    public string ListenBeside(HostPort address) => Listen.Length > 0 ? Listen : address.Host;
+}
+
+/// <param name="Listen">A loopback address, because the endpoint has no login.</param>
+/// <param name="Port">Null for one above the hospitals' port, which only a hub has.</param>
+public sealed record ManagementPlan(IPAddress Listen, int? Port);
+
+/// <summary>A node's settings for the hub's cluster. One of the nodes that may lead runs the hub.</summary>
+/// <param name="Nodes">The addresses of the nodes that may lead: one, or at least three.</param>
+/// <param name="Self">This node's address. It is in <paramref name="Nodes"/> if this node may lead.</param>
+/// <param name="Listen">The address to listen on. Empty for the host of <paramref name="Self"/>.</param>
+/// <param name="StableAfter">How long nodes must be unreachable before the majority continues without them.</param>
+/// <param name="Roles">This node's roles: coordinator, aggregator, hospital.</param>
+/// <param name="Hospitals">At a hub: the hospitals that may join the cluster.</param>
+public sealed record ClusterPlan(
+    ImmutableArray<HostPort> Nodes, HostPort Self, string Listen, TimeSpan StableAfter, ImmutableArray<string> Roles,
+    ImmutableArray<HospitalId> Hospitals);
+
+/// <summary>How a hospital reaches its hub.</summary>
+public enum Attachment
+{
+    /// <summary>The hospital connects to the hub. It accepts no connections.</summary>
+    Outbound = 1,
+
+    /// <summary>The hospital is a member of the hub's cluster.</summary>
+    Member = 2,
+}
+
+/// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for those in the members file.</param>
+/// <param name="Proxy">The proxy between the hospital and the hub.</param>
+/// <param name="SecureSumsOnly">Whether updates leave the hospital only in secure sums.</param>
+/// <param name="WithoutNoise">The rule for jobs without noise, if the hospital has no policy.</param>
+/// <param name="Datasets">The queries that present the patients, with their dictionaries.</param>
+/// <param name="Privacy">The privacy policy and ledger. Null if the hospital declines all jobs with noise.</param>
+/// <param name="Cluster">The hub's cluster if the hospital is a member of it; else null.</param>
+public sealed record HospitalPlan(
+    ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, bool SecureSumsOnly, WithoutNoise WithoutNoise,
+    ImmutableArray<DatasetPlan> Datasets, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
+{
+    /// <summary>The addresses to try: those in the node file, else those that the office has published.</summary>
+    public ImmutableArray<HostPort> ChooseHubs(ImmutableArray<HostPort> published) => Hubs.IsEmpty ? published : Hubs;
+
+    /// <summary>The limits on jobs, if the hospital has no policy.</summary>
+    public UpdateLimits Limits { get; init; } = PolicyFile.DefaultUpdates;
+
+    /// <summary>The hospital's own training programs.</summary>
+    public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
+
+    /// <summary>The file with the ids of patients who have opted out; null if there is none.</summary>
+    public string? OptedOut { get; init; }
+
+    /// <summary>How many jobs may compute with a training program at the same time. At least 1.</summary>
+    public int ProgramsAtOnce { get; init; } = 1;
+
+    /// <summary>The management endpoint; null if it is off.</summary>
+    public ManagementPlan? Management { get; init; }
+
+    public ConsolePlan Console { get; init; } = new(Port: null, TimeSpan.Zero, Intranet: null);
+}
+
+/// <param name="Policy">The data officer's file.</param>
+/// <param name="Ledger">The record of the privacy budget that the patients' jobs have spent.</param>
+public sealed record PrivacyFiles(string Policy, string Ledger);

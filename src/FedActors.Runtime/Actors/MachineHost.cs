@@ -1,0 +1,108 @@
+using Akka.Actor;
+using Akka.Event;
+using FedActors.Actors.Site;
+using FedActors.Core.Faults;
+using FedActors.Core.Machines;
+
+namespace FedActors.Runtime.Actors;
+
+/// <summary>Connects a <see cref="StateMachine"/> to Akka: it names senders as peers, and carries out the effects that
+/// all machines share. Use it only within its actor.</summary>
+/// <param name="hub">Null at a hospital.</param>
+internal sealed class MachineHost(IActorContext context, HubServices? hub)
+{
+    private readonly ILoggingAdapter _log = context.GetLogger();
+    private readonly Dictionary<Peer, IActorRef> _children = [];
+    private readonly Dictionary<IActorRef, Peer> _names = [];
+
+    /// <summary>Writes a machine's line to the log.</summary>
+    public static void Write(ILoggingAdapter log, Effect.Log line)
+    {
+        var level = line.Severity switch
+        {
+            Severity.Debug => LogLevel.DebugLevel,
+            Severity.Info => LogLevel.InfoLevel,
+            Severity.Warning => LogLevel.WarningLevel,
+            _ => LogLevel.ErrorLevel,
+        };
+        if (log.IsEnabled(level))
+            log.Log(level, line.Template, line.Values.ToArray());
+    }
+
+    /// <summary>The actor's current message, as its machine sees it.</summary>
+    public (object Input, Peer Sender) Translate(object message)
+    {
+        if (message is not Terminated { ActorRef: var stopped })
+            return (message, Name(context.Sender));
+        var child = Name(stopped);
+        _names.Remove(stopped);
+        _children.Remove(child);
+        return (new Signal.ChildStopped(), child);
+    }
+
+    /// <summary>Stops a child that throws, and tells the machine. For children that have one task: a restarted child
+    /// would not know its task and would never answer.</summary>
+    public SupervisorStrategy StopAndTell() => new OneForOneStrategy(cause =>
+    {
+        var (number, reason) = UnexpectedError.Describe(cause);
+        context.Self.Tell(new Signal.ChildFailed(number, reason), context.Sender);
+        return Directive.Stop;
+    });
+
+    public IActorRef Start(Peer.Child child, Props props)
+    {
+        var actor = context.Watch(context.ActorOf(props, child.Name));
+        _children[child] = actor;
+        _names[actor] = child;
+        return actor;
+    }
+
+    /// <summary>The actor behind a peer. Nobody for a child that has stopped.</summary>
+    public IActorRef Find(Peer peer) => peer switch
+    {
+        Stranger stranger => stranger.Actor,
+        _ when peer == Peer.Self => context.Self,
+        _ when peer == Peer.Parent => context.Parent,
+        _ when peer == Peer.Blobs => hub!.Blobs,
+        _ when peer == Peer.Evaluator => hub!.Evaluator,
+        _ => _children.GetValueOrDefault(peer, ActorRefs.Nobody),
+    };
+
+    public void CarryOut(Effect effect, ITimerScheduler timers)
+    {
+        switch (effect)
+        {
+            case Effect.Send send:
+                Find(send.To).Tell(send.Message, Find(send.ReplyTo));
+                break;
+            case Effect.TellHospital told:
+                if (!hub!.Hospitals.TryTell(told.Hospital, told.Message, context.Self))
+                    context.Self.Tell(new Signal.Undelivered(told.Hospital, told.Message));
+                break;
+            case Effect.StartTimer { IsPeriodic: true } timer:
+                timers.StartPeriodicTimer(timer.Message, timer.Message, timer.After);
+                break;
+            case Effect.StartTimer timer:
+                timers.StartSingleTimer(timer.Message, timer.Message, timer.After);
+                break;
+            case Effect.CancelTimer timer:
+                timers.Cancel(timer.Message);
+                break;
+            case Effect.Stop stop when !Find(stop.Peer).IsNobody():
+                context.Stop(Find(stop.Peer));
+                break;
+            case Effect.Stop:
+                break;
+            case Effect.Log line:
+                Write(_log, line);
+                break;
+            default:
+                throw new InvalidOperationException($"This actor cannot carry out {effect.GetType().Name}.");
+        }
+    }
+
+    private Peer Name(IActorRef sender) =>
+        sender.IsNobody() ? Peer.Nobody : _names.GetValueOrDefault(sender) ?? new Stranger(sender);
+
+    private sealed record Stranger(IActorRef Actor) : Peer;
+}

@@ -1,0 +1,63 @@
+using System.Text.Json.Serialization;
+using FedActors.Core.Faults;
+
+namespace FedActors.Runtime.Api;
+
+/// <summary>A job and its stage. It is also the last reply of <c>job watch</c>.</summary>
+public record JobStatus : HubReply
+{
+    /// <summary>STUDY.JOB.</summary>
+    [JsonPropertyName("job")]
+    public required string Name { get; init; }
+
+    public required string SubmittedBy { get; init; }
+
+    /// <summary>One of waiting, running, paused, done, failed and aborted.</summary>
+    public required string Stage { get; init; }
+
+    /// <summary>Why the job waits, or how it ended.</summary>
+    public required string Reason { get; init; }
+
+    /// <summary>The code of the job's fault; null if it has none.</summary>
+    public required string? Code { get; init; }
+
+    /// <summary>Whether a policy or a privacy budget has refused the job.</summary>
+    public required bool Refused { get; init; }
+
+    public required DateTimeOffset SubmittedAt { get; init; }
+
+    /// <summary>The most rounds of training.</summary>
+    public required int? Rounds { get; init; }
+
+    /// <summary>The committed rounds of training.</summary>
+    public required int? Committed { get; init; }
+
+    /// <summary>When the last round was committed.</summary>
+    public required DateTimeOffset? Since { get; init; }
+
+    public required double? SecondsPerRound { get; init; }
+
+    public required string? PlanHash { get; init; }
+
+    [JsonIgnore]
+    public string Study => Name.Split('.')[0];
+
+    [JsonIgnore]
+    public bool IsDone => Stage == "done";
+
+    [JsonIgnore]
+    public bool HasFailed => Stage == "failed";
+
+    [JsonIgnore]
+    public bool IsOver => IsDone || HasFailed || Stage == "aborted";
+
+    /// <summary>When the job last made progress.</summary>
+    [JsonIgnore]
+    public DateTimeOffset MovedAt => Committed > 0 && Since > SubmittedAt ? Since.Value : SubmittedAt;
+
+    /// <summary>The exit code of a command that has waited for this job in vain.</summary>
+    public ExitCode ChooseExitCode() => Refused ? ExitCode.Refused : ExitCode.Failed;
+
+    /// <summary>The reason, without the words that only repeat the job's name.</summary>
+    public string Explain() => Reason.Replace($"Job {Name} waits: ", "", StringComparison.Ordinal);
+}

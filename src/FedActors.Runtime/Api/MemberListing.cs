@@ -1,0 +1,14 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Runtime.Api;
+
+/// <summary>The reply to <c>members list</c>: the hub's members file, without its keys.</summary>
+public sealed record MemberListing(
+    string Federation, string Fingerprint, int Version, DateTimeOffset Expires, ImmutableArray<string> Hubs,
+    ImmutableArray<MemberListing.Member> Members, ImmutableArray<MemberListing.Revocation> Revoked) : HubReply
+{
+    /// <param name="Until">When the member's certificate expires.</param>
+    public sealed record Member(string Name, string Role, DateTimeOffset Until);
+
+    public sealed record Revocation(string Name, DateTimeOffset At);
+}

@@ -1,0 +1,39 @@
+using System.Collections.Frozen;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace FedActors.Runtime.Api;
+
+/// <summary>An answer, as a record for programs and as text for people.</summary>
+/// <param name="Text">One or more lines, without a final line break.</param>
+[JsonConverter(typeof(Converter))]
+public sealed record OperatorReply(HubReply Document, string Text)
+{
+    // The key "kind" names the document's record. So a client never guesses the record from its keys.
+    private sealed record Envelope(string Kind, JsonElement Document, string Text);
+
+    private sealed class Converter : JsonConverter<OperatorReply>
+    {
+        private static readonly FrozenDictionary<string, Type> Kinds = typeof(HubReply).Assembly.GetExportedTypes()
+            .Where(type => type.IsSubclassOf(typeof(HubReply))).ToFrozenDictionary(NameKind);
+
+        public override OperatorReply Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            var envelope = JsonSerializer.Deserialize<Envelope>(ref reader, ReplyJson.Options)!;
+            if (!Kinds.TryGetValue(envelope.Kind, out var kind))
+                throw new JsonException("The kind of the reply is unknown.");
+            if (envelope.Document.Deserialize(kind, ReplyJson.Options) is not HubReply document)
+                throw new JsonException("The reply has no document.");
+            return new OperatorReply(document, envelope.Text);
+        }
+
+        public override void Write(Utf8JsonWriter writer, OperatorReply value, JsonSerializerOptions options)
+        {
+            var document = value.Document;
+            var envelope = new Envelope(NameKind(document.GetType()), document.ToJson(), value.Text);
+            JsonSerializer.Serialize(writer, envelope, ReplyJson.Options);
+        }
+
+        private static string NameKind(Type type) => JsonNamingPolicy.KebabCaseLower.ConvertName(type.Name);
+    }
+}

@@ -1,0 +1,23 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Runtime.Api;
+
+/// <summary>A job at one glance: who was in its last rounds, and its curves. The size does not grow with the job.
+/// </summary>
+/// <param name="Committed">The number of all committed rounds.</param>
+/// <param name="Columns">At most <see cref="Width"/> attempts, oldest first.</param>
+/// <param name="Curves">Empty for a caller who may not read results.</param>
+public sealed record RoundGrid(
+    string Job, ImmutableArray<string> Hospitals, int Committed, ImmutableArray<RoundGrid.Column> Columns,
+    ImmutableArray<RoundGrid.Curve> Curves) : HubReply
+{
+    public const int Width = 40;
+
+    /// <summary>One attempt at a round.</summary>
+    /// <param name="Failure">Why the attempt gave no sum; null if it is committed.</param>
+    /// <param name="Missing">Why each of these hospitals is not in the sum.</param>
+    public sealed record Column(int Round, string? Failure, ImmutableDictionary<string, string> Missing);
+
+    /// <param name="Points">The round of training, and the value.</param>
+    public sealed record Curve(string Name, double[][] Points);
+}

@@ -1,0 +1,7 @@
+using System.Collections.Immutable;
+using FedActors.Actors.Storage;
+
+namespace FedActors.Runtime.Api;
+
+/// <summary>The reply to <c>audit list</c>.</summary>
+public sealed record TrailListing(ImmutableArray<TrailEntry> Entries) : HubReply;

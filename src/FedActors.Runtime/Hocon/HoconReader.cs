@@ -1,0 +1,367 @@
+using System.Collections.Immutable;
+using System.Numerics;
+using System.Text.Json.Nodes;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Runtime.Hocon;
+
+/// <summary>
+/// Reads one section of a HOCON file and collects all its faults: wrong types, values out of range and missing keys.
+/// <see cref="Done"/> reports each unknown key with the nearest known name. A faulty value reads as a default, so that
+/// reading can continue.
+/// </summary>
+public sealed class HoconReader
+{
+    // A limit, because a file with endless faults could stop a hub: a fault may quote long lists, and searches for the
+    // nearest name.
+    private const int MostFaults = 100;
+
+    private readonly string _file;
+    private readonly string _path;
+    private readonly List<Fault> _faults;
+    private readonly Dictionary<string, HoconValue> _values = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _asked = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HoconReader> _sections = new(StringComparer.Ordinal);
+
+    // True if the section's key holds a value instead of a section. Only that is reported, not each missing key.
+    private readonly bool _isMisplaced;
+
+    private HoconReader(HoconValue? value, string file, string path, List<Fault> faults)
+    {
+        (_file, _path, _faults) = (file, path, faults);
+        if (value is null || value.IsEmpty)
+            return;
+        if (!value.IsObject())
+        {
+            Report(FaultNumber.WrongType, $"'{Show(value)}' is not a section.",
+                "", "Write { ... }.");
+            _isMisplaced = true;
+            return;
+        }
+        foreach (var (key, item) in value.GetObject().Items)
+            _values[key] = item;
+    }
+
+    /// <summary>
+    /// Reads the section <paramref name="path"/> of <paramref name="config"/>. A missing section reads as empty.
+    /// </summary>
+    /// <param name="file">The file that faults name.</param>
+    /// <param name="faults">Receives the faults.</param>
+    public static HoconReader Of(Config config, string path, string file, List<Fault> faults) =>
+        new(config.HasPath(path) ? config.GetValue(path) : null, file, path, faults);
+
+    /// <summary>Reports each key outside the file's only section.</summary>
+    /// <param name="section">job, node or policy.</param>
+    /// <param name="others">Other sections that are allowed in the file.</param>
+    public static void ReportStrayKeys(
+        Config config, string section, string file, List<Fault> faults, params string[] others)
+    {
+        foreach (var key in Of(config.Root.AtKey("root"), "root", file, []).Keys.Except([section, .. others]))
+        {
+            var meant = Reference.PathTo(key, section) ?? NearestName.Of(key, [section]);
+            faults.Add(new Fault(FaultNumber.UnknownKey, $"'{key}' is not a known key.", $"{file}: {key}",
+                $"{(meant is null ? "" : $"Did you mean '{meant}'? ")}A {section} file has only one section: "
+                    + $"{section} {{ ... }}."));
+        }
+    }
+
+    /// <summary>The keys of this section, sorted by name.</summary>
+    public IReadOnlyList<string> Keys => [.. _values.Keys.Order(StringComparer.Ordinal)];
+
+    /// <summary>The keys of this section, in the order of the file.</summary>
+    public IReadOnlyList<string> KeysAsWritten => [.. _values.Keys];
+
+    /// <summary>The path of this section or of one of its keys.</summary>
+    public string PathOf(string key = "") => key.Length == 0 ? _path : $"{_path}.{key}";
+
+    /// <summary>The file of this section, as faults name it.</summary>
+    public string File => _file;
+
+    /// <summary>The absolute folder of the file. Relative paths start here.</summary>
+    public string Folder => Path.GetDirectoryName(Path.GetFullPath(_file))!;
+
+    public bool Has(string key)
+    {
+        _asked.Add(key);
+        return _values.TryGetValue(key, out var value) && !value.IsEmpty;
+    }
+
+    /// <summary>Whether the key holds a section, and not a value.</summary>
+    public bool HasSection(string key) => Has(key) && _values[key].IsObject();
+
+    /// <summary>Whether the key holds a list.</summary>
+    public bool HasList(string key) => Has(key) && IsList(_values[key]);
+
+    public string Text(string key, string? otherwise = null)
+    {
+        if (!Find(key, otherwise is not null, out var value))
+            return otherwise ?? "";
+        if (IsText(value))
+            return value.GetString();
+        Report(FaultNumber.WrongType, $"'{Show(value)}' is not a text.",
+            key, "Write one word or a text in quotes.");
+        return otherwise ?? "";
+    }
+
+    /// <summary>The absolute path that the key names; empty if it names none.</summary>
+    public string FilePath(string key, string? otherwise = null) =>
+        Text(key, otherwise) is { Length: > 0 } path ? Path.Combine(Folder, path) : "";
+
+    /// <summary>A text that must not be empty.</summary>
+    /// <param name="what">The fault if the text is empty.</param>
+    public string Filled(string key, string what, string fix)
+    {
+        var text = Text(key);
+        if (text.Length == 0 && !IsFaulty(key))
+            Report(FaultNumber.MissingKey, what, key, fix);
+        return text;
+    }
+
+    /// <summary>One of <paramref name="names"/>. Any other value is a fault, which suggests the nearest name.</summary>
+    public string OneOf(string key, IReadOnlyCollection<string> names, string? otherwise = null)
+    {
+        var text = Text(key, otherwise);
+        if (names.Contains(text))
+            return text;
+        // A missing key or a wrong type already has its fault.
+        if (!Has(key) || IsFaulty(key))
+            return names.First();
+        if (RemovedSettings.FindSuccessor(PathOf(key), text) is { } successor)
+        {
+            Report(FaultNumber.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
+            return names.First();
+        }
+        var nearest = NearestName.Of(text, names);
+        Report(FaultNumber.UnknownName, $"'{text}' is not an accepted value.",
+            key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "
+                + $"{string.Join(", ", names)}.");
+        return names.First();
+    }
+
+    public long Integer(string key, long minimum, long maximum, long? otherwise = null) =>
+        InRange(key, "a whole number", minimum, maximum, otherwise);
+
+    public double Number(string key, double minimum, double maximum, double? otherwise = null) =>
+        InRange(key, "a number", minimum, maximum, otherwise);
+
+    public bool Switch(string key, bool? otherwise = null)
+    {
+        if (!Find(key, otherwise is not null, out var value))
+            return otherwise ?? false;
+        switch (IsText(value) ? value.GetString() : "")
+        {
+            case "on" or "true" or "yes": return true;
+            case "off" or "false" or "no": return false;
+            default:
+                Report(FaultNumber.WrongType, $"'{Show(value)}' is neither on nor off.",
+                    key, "Write on or off.");
+                return otherwise ?? false;
+        }
+    }
+
+    public TimeSpan Duration(string key, TimeSpan minimum, TimeSpan maximum, TimeSpan? otherwise = null)
+    {
+        if (!Find(key, otherwise is not null, out var value))
+            return otherwise ?? minimum;
+        if (!IsText(value) || DurationOf(value.GetString().Trim()) is not { } duration)
+        {
+            Report(FaultNumber.WrongType, $"'{Show(value)}' is not a duration.",
+                key, "Write a number with a unit, for example 500ms, 60s, 5m or 1h.");
+            return otherwise ?? minimum;
+        }
+        if (duration >= minimum && duration <= maximum)
+            return duration;
+        Report(FaultNumber.ValueOutOfRange, $"{Show(value)} is out of range.",
+            key, $"Write a duration from {minimum.TotalSeconds:R}s to {maximum.TotalSeconds:R}s.");
+        return duration < minimum ? minimum : maximum;
+    }
+
+    /// <summary>A list of texts. A missing list reads as empty.</summary>
+    public IReadOnlyList<string> Texts(string key)
+    {
+        if (!Find(key, true, out var value))
+            return [];
+        if (IsList(value) && value.GetArray().All(IsText))
+            return [.. value.GetArray().Select(item => item.GetString())];
+        Report(FaultNumber.WrongType, $"'{Show(value)}' is not a list.", key, "Write [a, b, c].");
+        return [];
+    }
+
+    /// <summary>As <see cref="Texts"/>, for the values of a table. The word null can be such a value.</summary>
+    public IReadOnlyList<string> Cells(string key) =>
+        Has(key) && IsList(_values[key]) && _values[key].GetArray().All(item => item.IsString())
+            ? [.. _values[key].GetArray().Select(item => item.GetString() ?? "null")]
+            : Texts(key);
+
+    /// <summary>A list of different hospitals. A missing list reads as empty.</summary>
+    public ImmutableArray<HospitalId> Hospitals(string key)
+    {
+        var (hospitals, seen) = (new List<HospitalId>(), new HashSet<string>());
+        foreach (var name in Texts(key))
+        {
+            if (!HospitalId.IsValid(name))
+                Report(FaultNumber.ValueOutOfRange, $"'{name}' is not a valid hospital name.",
+                    key, $"Use 1 to {HospitalId.Longest} characters on one line.");
+            else if (!seen.Add(name))
+                Report(FaultNumber.DuplicateName, $"'{name}' appears twice.", key, "Name each hospital once.");
+            else
+                hospitals.Add(new HospitalId(name));
+        }
+        return [.. hospitals];
+    }
+
+    /// <summary>A list of whole numbers. A missing list reads as empty.</summary>
+    public IReadOnlyList<long> Integers(string key, long minimum, long maximum)
+    {
+        var numbers = new List<long>();
+        foreach (var text in Texts(key))
+        {
+            if (!long.TryParse(text, out var number))
+                Report(FaultNumber.WrongType, $"'{text}' is not a whole number.",
+                    key, $"Write whole numbers from {minimum} to {maximum}.");
+            else if (number < minimum || number > maximum)
+                Report(FaultNumber.ValueOutOfRange, $"{number} is out of range.",
+                    key, $"Write whole numbers from {minimum} to {maximum}.");
+            else
+                numbers.Add(number);
+        }
+        return numbers;
+    }
+
+    /// <summary>A section within this one. A missing section reads as empty.</summary>
+    public HoconReader Section(string key)
+    {
+        _asked.Add(key);
+        if (!_sections.TryGetValue(key, out var section))
+            _sections.Add(key, section = new HoconReader(_values.GetValueOrDefault(key), _file, PathOf(key), _faults));
+        return section;
+    }
+
+    /// <summary>The entries of a list of sections; empty if the key holds anything else.</summary>
+    public IReadOnlyList<HoconReader> Entries(string key)
+    {
+        if (!Has(key) || !IsList(_values[key]))
+            return [];
+        var entries = _values[key].GetArray();
+        if (!entries.All(entry => entry.IsObject()))
+            return [];
+        return [.. entries.Select((entry, i) => new HoconReader(entry, _file, $"{PathOf(key)}[{i + 1}]", _faults))];
+    }
+
+    /// <summary>The whole section as a tree of texts, for <see cref="HoconWriter"/>.</summary>
+    public JsonObject ToTree() => ToTree(_values.Keys);
+
+    /// <summary>The keys that nobody has read, as a tree of texts. They count as read from now on.</summary>
+    public JsonObject TakeRest(IEnumerable<string> except) => ToTree([.. _values.Keys.Except(_asked).Except(except)]);
+
+    private JsonObject ToTree(IEnumerable<string> keys)
+    {
+        var tree = new JsonObject();
+        foreach (var key in keys.Where(key => Has(key) || _values[key].IsObject()))
+        {
+            if (_values[key].IsObject())
+                tree[key] = Section(key).ToTree();
+            else if (Entries(key) is [_, ..] entries)
+                tree[key] = new JsonArray([.. entries.Select(entry => entry.ToTree())]);
+            else if (IsList(_values[key]))
+                tree[key] = HoconWriter.List(Cells(key));
+            else
+                tree[key] = Text(key);
+        }
+        return tree;
+    }
+
+    /// <summary>
+    /// Whether this key has a fault. Then its value is only a default, and no further fault should be reported.
+    /// </summary>
+    public bool IsFaulty(string key) => _faults.Any(fault => fault.Where == $"{_file}: {PathOf(key)}");
+
+    /// <summary>Adds a fault about one of this section's keys, or about a key below it.</summary>
+    /// <param name="key">Empty for the section itself.</param>
+    /// <exception cref="FaultException">The limit of faults is reached.</exception>
+    public void Report(FaultNumber number, string what, string key, string fix)
+    {
+        _faults.Add(new Fault(number, what, $"{_file}: {PathOf(key)}", fix));
+        if (_faults.Count >= MostFaults)
+            throw new FaultException(_faults);
+    }
+
+    /// <summary>Reports every key that was not read as unknown.</summary>
+    public void Done()
+    {
+        foreach (var key in Keys.Where(key => !_asked.Contains(key)))
+        {
+            if (RemovedSettings.FindSuccessor(PathOf(key)) is { } successor)
+            {
+                Report(FaultNumber.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
+                continue;
+            }
+            var nearest = NearestName.Of(key, _asked) ?? Reference.PathTo(key, _path.Split('.')[0]);
+            Report(FaultNumber.UnknownKey, $"'{key}' is not a known key.",
+                key, nearest is null ? $"Known keys: {string.Join(", ", _asked)}." : $"Did you mean '{nearest}'?");
+        }
+    }
+
+    private T InRange<T>(string key, string kind, T minimum, T maximum, T? otherwise) where T : struct, INumber<T>
+    {
+        if (!Find(key, otherwise is not null, out var value))
+            return otherwise ?? minimum;
+        var fix = $"Write {kind} from {minimum} to {maximum}.";
+        if (!IsText(value) || !T.TryParse(value.GetString(), null, out var number) || !T.IsFinite(number))
+        {
+            Report(FaultNumber.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
+            return otherwise ?? minimum;
+        }
+        if (number < minimum || number > maximum)
+            Report(FaultNumber.ValueOutOfRange, $"{number} is out of range.", key, fix);
+        return T.Clamp(number, minimum, maximum);
+    }
+
+    private bool Find(string key, bool optional, out HoconValue value)
+    {
+        value = _values.GetValueOrDefault(key)!;
+        if (Has(key))
+            return true;
+        if (!optional && !_isMisplaced)
+            Report(FaultNumber.MissingKey, $"The key '{key}' is missing.", key, "Add the key.");
+        return false;
+    }
+
+    // Akka's IsArray() returns false for [].
+    private static bool IsList(HoconValue value) => value.Values.OfType<HoconArray>().Any();
+
+    // Akka treats null as a text. This reader refuses null, so that null cannot silently remove a limit.
+    private static bool IsText(HoconValue value) => value.IsString() && value.GetString() is not null;
+
+    // Akka's reader takes a number without a unit as milliseconds, and "infinite" as -1. Here a unit is required,
+    // because a deadline that is wrong by a factor of 1,000 is noticed too late.
+    private static TimeSpan? DurationOf(string text)
+    {
+        var digits = text.Length - text.TrimStart([.. "0123456789."]).Length;
+        if (digits == 0 || !double.TryParse(text[..digits], out var amount) || amount > 1e6)
+            return null;
+        TimeSpan? unit = text[digits..].Trim() switch
+        {
+            "ms" or "milliseconds" => TimeSpan.FromMilliseconds(1),
+            "s" or "second" or "seconds" => TimeSpan.FromSeconds(1),
+            "m" or "minute" or "minutes" => TimeSpan.FromMinutes(1),
+            "h" or "hour" or "hours" => TimeSpan.FromHours(1),
+            "d" or "day" or "days" => TimeSpan.FromDays(1),
+            _ => null,
+        };
+        return unit * amount;
+    }
+
+    private static string Show(HoconValue value)
+    {
+        var text = value.IsString() ? value.GetString() ?? "null"
+            : value.IsArray() ? "[...]" : value.IsObject() ? "{...}" : "";
+        if (Fault.MayHoldPassword(text))
+            return "...";
+        return text.Length <= 60 ? text : text[..60] + "...";
+    }
+}

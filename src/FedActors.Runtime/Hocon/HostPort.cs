@@ -1,0 +1,32 @@
+using System.Globalization;
+using FedActors.Core.Faults;
+
+namespace FedActors.Runtime.Hocon;
+
+/// <summary>A node's address: a DNS name or an IPv4 address, and a port.</summary>
+public sealed record HostPort(string Host, int Port)
+{
+    /// <summary>
+    /// Reads <c>host:port</c>. For any other text, reports a fault at <paramref name="key"/> and returns null.
+    /// </summary>
+    public static HostPort? Read(HoconReader reader, string key, string text)
+    {
+        if (TryParse(text) is { } address)
+            return address;
+        reader.Report(FaultNumber.AddressMalformed, $"'{text}' is not a valid address.",
+            key, "Write host:port, with a host name or an IPv4 address.");
+        return null;
+    }
+
+    /// <summary>Reads <c>host:port</c>. Null for any other text.</summary>
+    public static HostPort? TryParse(string text)
+    {
+        var at = text.LastIndexOf(':');
+        if (at > 0 && int.TryParse(text.AsSpan(at + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port is > 0 and <= 65535 && text[..at].All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'))
+            return new HostPort(text[..at], port);
+        return null;
+    }
+
+    public override string ToString() => $"{Host}:{Port}";
+}

@@ -1,0 +1,29 @@
+using FedActors.Core.Faults;
+
+namespace FedActors.Runtime.Hocon;
+
+/// <summary>The proxy between a hospital and its hub.</summary>
+/// <param name="Address">An http address; null for the proxy that the system names, if there is one.</param>
+/// <param name="User">Empty if the proxy demands no login.</param>
+/// <param name="PasswordFile">Empty if the user has no password.</param>
+public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
+{
+    /// <summary>The proxy that the system names, such as in HTTPS_PROXY.</summary>
+    public static ProxyPlan OfSystem { get; } = new(null, "", "");
+
+    /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
+    public bool IsNone { get; init; }
+
+    internal static ProxyPlan Read(HoconReader reader)
+    {
+        var (text, user) = (reader.Text("address"), reader.Text("user", ""));
+        var file = reader.FilePath("password-file", "");
+        reader.Done();
+        Uri? address = null;
+        if (text is not ("system" or "none") && !reader.IsFaulty("address")
+            && !(Uri.TryCreate(text, UriKind.Absolute, out address) && address is { Scheme: "http", UserInfo: "" }))
+            reader.Report(FaultNumber.AddressMalformed, "This is not the address of a proxy.", "address",
+                "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
+        return new ProxyPlan(address, user, file) { IsNone = text == "none" };
+    }
+}

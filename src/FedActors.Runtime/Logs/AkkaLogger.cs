@@ -1,0 +1,85 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Hosting.Logging;
+using Microsoft.Extensions.Logging;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+
+namespace FedActors.Runtime.Logs;
+
+/// <summary>
+/// Akka.Hosting's bridge to <see cref="ILogger"/>, without the prefix and the stack trace that it adds to a message.
+/// Strangers can provoke lines of Akka.Remote. So these are cut to their first line, and only their first, tenth,
+/// hundredth (and so on) repetition is logged.
+/// </summary>
+public sealed partial class AkkaLogger : LoggerFactoryLogger
+{
+    // Largest number of different lines whose repetitions are counted.
+    private const int Remembered = 1000;
+
+    private readonly Dictionary<string, int> _times = [];
+    private readonly ILogger _log =
+        Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory.CreateLogger<ActorSystem>();
+
+    /// <summary>Selects this logger. The actor system also needs a <see cref="LoggerFactorySetup"/>.</summary>
+    public static Config Config { get; } = $"akka.loggers = [\"{typeof(AkkaLogger).FullName}, FedActors.Actors\"]";
+
+    protected override void Log(LogEvent log, ActorPath path)
+    {
+        // The base class announces its own start and end.
+        if (log.LogSource.StartsWith(nameof(LoggerFactoryLogger), StringComparison.Ordinal))
+            return;
+        var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}");
+        if (IsOfRemote(log))
+        {
+            WriteShortened(line, log.Cause);
+            return;
+        }
+        if (log.TryGetProperties(out var values) && values is not null)
+            line = line with { Values = values };
+        Write(line.WithCause(log.Cause));
+    }
+
+    // The line gets no values, because they could contain the text that was cut off.
+    private void WriteShortened(LogRecord whole, Exception? cause)
+    {
+        var firstLine = whole.Message.Split('\n')[0].TrimEnd();
+        var line = (whole with { Message = firstLine }).WithCause(cause);
+        var times = Count($"{line.Level} {line.Message}");
+        if (times == 1)
+            Write(line);
+        else if (IsPowerOfTen(times))
+            Write(line with { Message = $"{line.Message} (repeated {times} times)" });
+    }
+
+    private void Write(LogRecord line) => _log.Log(line.Level, default, line, null, (state, _) => state.Message);
+
+    private static bool IsPowerOfTen(int number) => number.ToString(CultureInfo.InvariantCulture).TrimEnd('0') == "1";
+
+    private static LogLevel ReadLevel(LogEvent log) => log switch
+    {
+        Debug => LogLevel.Debug,
+        Info => LogLevel.Information,
+        Warning => LogLevel.Warning,
+        _ => LogLevel.Error,
+    };
+
+    // Some of Akka.Remote's log sources have a name of their own instead of a class.
+    private static bool IsOfRemote(LogEvent line) =>
+        line.LogSource.StartsWith("remoting", StringComparison.Ordinal)
+            || line.LogClass.FullName!.StartsWith("Akka.Remote.", StringComparison.Ordinal);
+
+    private int Count(string text)
+    {
+        if (_times.Count >= Remembered)
+            _times.Clear();
+        var kind = OfConnection().Replace(text, "");
+        return _times[kind] = _times.GetValueOrDefault(kind) + 1;
+    }
+
+    // Ports and connection ids. A refused site connects again and again, each time from another port.
+    [GeneratedRegex(@"(?<=[\d\]]):\d+|Id=[0-9a-f]+")]
+    private static partial Regex OfConnection();
+}

@@ -1,0 +1,203 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Runtime.Membership;
+
+/// <summary>The office's answer to one request.</summary>
+/// <param name="Code">As <see cref="JoinRequest.ComputeCode"/>.</param>
+/// <param name="Member">Null if the request is refused.</param>
+/// <param name="Refusal">Null if the request is granted.</param>
+public sealed record Verdict(JoinRequest Request, string Code, Member? Member, Fault? Refusal);
+
+/// <summary>
+/// The folder of the federation's office: the root with its private key, and the <see cref="OfficeState"/>. Keep the
+/// folder on a machine without a network connection. Private keys of members never come here.
+/// </summary>
+public sealed class CertificateAuthority
+{
+    /// <summary>The file of the root's private key.</summary>
+    public const string RootKeyName = "root.key";
+
+    /// <summary>How long a member's certificate is valid by default, in days.</summary>
+    public const int CertificateDays = 365;
+
+    /// <summary>How long a members file is valid by default, in days.</summary>
+    public const int FileDays = 90;
+
+    /// <summary>How long an invitation is valid by default, in days.</summary>
+    public const int InvitationDays = 14;
+
+    private const string StateName = "office.json";
+
+    private static readonly TimeSpan RootLifetime = TimeSpan.FromDays(3650);
+
+    private readonly string _folder;
+    private readonly X509Certificate2 _root;
+    private readonly TimeProvider _clock;
+
+    private CertificateAuthority(string folder, X509Certificate2 root, OfficeState state, TimeProvider clock)
+    {
+        _folder = folder;
+        _root = root;
+        _clock = clock;
+        State = state;
+    }
+
+    /// <summary>The members, the revocations and the open invitations.</summary>
+    public OfficeState State { get; private set; }
+
+    /// <summary>The fingerprint of the root.</summary>
+    public Digest Fingerprint => Certificates.ComputeFingerprint(_root);
+
+    /// <summary>Creates a federation in an empty or new folder.</summary>
+    /// <param name="passphrase">Encrypts the root's key; null for none.</param>
+    /// <exception cref="FaultException">FA-7024: the folder already holds a federation.</exception>
+    public static CertificateAuthority Init(
+        string folder, string federation, ImmutableArray<HostPort> hubs, string? passphrase, TimeProvider clock)
+    {
+        if (File.Exists(Path.Combine(folder, RootKeyName)))
+            throw new FaultException(new Fault(FaultNumber.FolderTaken, "This folder already holds a federation.",
+                folder, "Choose another folder. The root of a federation is created only once."));
+        CheckName(federation);
+        PrivateFile.MakeFolder(folder);
+        var now = clock.GetUtcNow();
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        RootKeyFile.Write(Path.Combine(folder, RootKeyName), key, passphrase);
+        var list = new MembersList(federation, Version: 0, now, now, hubs, [], [], []);
+        var root = Certificates.NewRoot($"{federation} office", key, now, RootLifetime);
+        var office = new CertificateAuthority(folder, root, new OfficeState(list, []), clock);
+        office.Save(office.State);
+        return office;
+    }
+
+    /// <param name="askPassphrase">Is called only if the root's key is encrypted.</param>
+    /// <exception cref="FaultException">FA-7012: there is no federation in the folder. FA-7205: the passphrase is
+    /// wrong.</exception>
+    public static CertificateAuthority Open(string folder, Func<string?> askPassphrase, TimeProvider clock)
+    {
+        var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateName), new Fault(
+            FaultNumber.IdentityUnreadable, "There is no federation in this folder.",
+            folder, "Create a federation with 'fedactors office init', or name its folder with --office."));
+        using var key = RootKeyFile.Read(Path.Combine(folder, RootKeyName), askPassphrase);
+        using var root = Certificates.Parse(stored.Root);
+        return new CertificateAuthority(folder, root.CopyWithPrivateKey(key), stored.State, clock);
+    }
+
+    /// <summary>
+    /// Writes <c>NAME.invite</c> into a folder, and returns its path. A member that is invited again can join with a
+    /// new key.
+    /// </summary>
+    /// <exception cref="FaultException">FA-7026: the name has another role.</exception>
+    public string Invite(string name, Role role, string folder, TimeSpan lifetime)
+    {
+        CheckName(name);
+        if (State.CheckInvitation(name, role) is { } fault)
+            throw new FaultException(fault);
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var publicKey = SitePublicKey.Of(key);
+        using var certificate = Certificates.NewInvitation(name, publicKey, _root, _clock.GetUtcNow(), lifetime);
+        var invitation = new InvitationFile(
+            State.List.Federation, name, role, State.List.Hubs, Convert.ToBase64String(_root.RawData),
+            Convert.ToBase64String(certificate.RawData), Convert.ToBase64String(key.ExportPkcs8PrivateKey()));
+        var path = Path.Combine(folder, $"{name}.invite");
+        Directory.CreateDirectory(folder);
+        PrivateFile.WriteAllBytes(path, MembershipJson.Write(invitation), isFlushed: false);
+        Save(State.Invite(new OpenInvitation(
+            name, role, certificate.SerialNumber, Certificates.WriteKey(publicKey), certificate.NotAfter)));
+        return path;
+    }
+
+    /// <summary>
+    /// Grants the genuine requests, and skips those that it granted earlier. If two keys ask with one invitation, one
+    /// of them has stolen it, and both are refused. The members learn of the result through <see cref="Issue"/>.
+    /// </summary>
+    /// <param name="lifetime">Of the new certificates.</param>
+    public ImmutableArray<Verdict> Admit(IEnumerable<JoinRequest> requests, TimeSpan lifetime)
+    {
+        var now = _clock.GetUtcNow();
+        var fingerprint = Fingerprint;
+        var open = requests.Distinct().Where(request => !State.HasGranted(request)).ToList();
+        var genuine = open.Where(request => State.CheckRequest(request, fingerprint, now) is null).ToList();
+        var state = State;
+        var verdicts = new List<Verdict>();
+        foreach (var request in open)
+        {
+            if (state.HasGranted(request))
+                continue;
+            var refusal = state.CheckRequest(request, fingerprint, now) ?? FindRival(request, genuine);
+            var member = refusal is null ? Certify(request, state.FindRole(request), now, lifetime) : null;
+            if (member is not null)
+                state = state.Admit(request, member, now);
+            verdicts.Add(new Verdict(request, request.ComputeCode(fingerprint), member, refusal));
+        }
+        Save(state);
+        return [.. verdicts];
+    }
+
+    /// <summary>Removes a member, or cancels an invitation. The members learn of it through <see cref="Issue"/>.
+    /// </summary>
+    /// <exception cref="FaultException">FA-7027.</exception>
+    public void Revoke(string name)
+    {
+        if (State.CheckRevocation(name) is { } fault)
+            throw new FaultException(fault);
+        Save(State.Revoke(name, _clock.GetUtcNow()));
+    }
+
+    /// <summary>Changes the hub's addresses in later invitations and members files.</summary>
+    public void MoveHub(ImmutableArray<HostPort> hubs) => Save(State with { List = State.List with { Hubs = hubs } });
+
+    /// <summary>Signs the next version of the members file, and returns its bytes.</summary>
+    /// <exception cref="FaultException">FA-7027: the hub is not admitted yet.</exception>
+    public byte[] Issue(TimeSpan lifetime)
+    {
+        if (State.List.Members.All(member => member.Role != Role.Hub))
+            throw new FaultException(new Fault(FaultNumber.UnknownMember,
+                "No members file was written, because the hub is not a member yet.", _folder,
+                "Run 'fedactors join hub.invite' on the hub's machine, and admit the request that it writes."));
+        var now = _clock.GetUtcNow();
+        var list = State.List with { Version = State.List.Version + 1, Issued = now, Expires = now + lifetime };
+        Save(State with { List = list });
+        using var key = _root.GetECDsaPrivateKey()!;
+        return MembersFile.Sign(list, _root, key);
+    }
+
+    private static Fault? FindRival(JoinRequest request, List<JoinRequest> genuine)
+    {
+        if (!genuine.Any(other => other.Serial == request.Serial && other.Key != request.Key))
+            return null;
+        return new Fault(FaultNumber.InvitationUsedTwice,
+            $"Several keys ask to join with the invitation of '{request.Name}'. It may be stolen.", request.Name,
+            "Ask the member for its code by telephone. Then admit only this request, with --code.");
+    }
+
+    private Member Certify(JoinRequest request, Role role, DateTimeOffset now, TimeSpan lifetime)
+    {
+        var key = Certificates.ParseKey(request.Key);
+        using var certificate = Certificates.NewLeaf(request.Name, key, role == Role.Hub, _root, now, lifetime);
+        return new Member(request.Name, role, request.Key, certificate.NotAfter.ToUniversalTime(),
+            certificate.SerialNumber, Convert.ToBase64String(certificate.RawData));
+    }
+
+    private void Save(OfficeState state)
+    {
+        var stored = new Stored(Convert.ToBase64String(_root.RawData), state);
+        PrivateFile.WriteAllBytes(Path.Combine(_folder, StateName), MembershipJson.Write(stored), isFlushed: true);
+        State = state;
+    }
+
+    private static void CheckName(string name)
+    {
+        if (!HospitalId.IsPlain(name))
+            throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
+                $"'{name}' is not a valid name for a member or a federation.",
+                "command line", "Use 1 to 64 letters, digits, '-', '_' or '.', the first a letter or a digit."));
+    }
+
+    private sealed record Stored(string Root, OfficeState State);
+}

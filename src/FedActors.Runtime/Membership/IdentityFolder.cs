@@ -1,0 +1,151 @@
+using System.Security.Cryptography;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Runtime.Membership;
+
+/// <summary>Who owns an identity folder, and which root it trusts.</summary>
+/// <param name="Fingerprint">Of the office's root, in hex digits. It never changes.</param>
+public sealed record IdentityOwner(string Name, Role Role, string Fingerprint);
+
+/// <summary>
+/// The files of one member: its private key, its pinned root and its newest members file. Until the member is admitted,
+/// the folder also holds the invitation and the request.
+/// </summary>
+public sealed class IdentityFolder(string path)
+{
+    /// <summary>The folder's name beside a node file.</summary>
+    public const string UsualName = "identity";
+
+    /// <summary>The folder.</summary>
+    public string Location => path;
+
+    /// <summary>The member's private key.</summary>
+    public string KeyFile => Path.Combine(path, "member.key");
+
+    /// <summary>The newest <see cref="MembersFile"/> that the member has accepted.</summary>
+    public string MembersPath => Path.Combine(path, MembersFile.UsualName);
+
+    /// <summary>The request, for somebody who carries it to the office.</summary>
+    public string RequestFile => Path.Combine(path, "request.json");
+
+    /// <summary>Whether the member has asked to join, and has not seen the answer yet.</summary>
+    public bool IsWaiting => File.Exists(InvitationPath);
+
+    /// <summary>All files that the folder can have. The key comes last, because a node starts only with it.</summary>
+    internal IEnumerable<string> Files => [OwnerPath, MembersPath, RequestFile, InvitationPath, KeyFile];
+
+    private string InvitationPath => Path.Combine(path, "waiting.invite");
+
+    private string OwnerPath => Path.Combine(path, "owner.json");
+
+    /// <exception cref="FaultException">FA-7012: nobody has joined in this folder.</exception>
+    public IdentityOwner ReadOwner()
+    {
+        var unreadable = new Fault(FaultNumber.IdentityUnreadable, "This is not the identity folder of a member.",
+            path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes.");
+        var owner = MembershipJson.Read<IdentityOwner>(OwnerPath, unreadable);
+        return Digest.TryParse(owner.Fingerprint, out _) ? owner : throw new FaultException(unreadable);
+    }
+
+    /// <summary>The invitation of a member that <see cref="IsWaiting"/>.</summary>
+    public InvitationFile ReadInvitation() => InvitationFile.Read(InvitationPath);
+
+    /// <summary>The request of a member that <see cref="IsWaiting"/>.</summary>
+    public JoinRequest ReadRequest() => JoinRequest.ReadAll(RequestFile)[0];
+
+    /// <summary>Pins the invitation's root, makes a key unless the folder has one, and writes the request.</summary>
+    /// <exception cref="FaultException">FA-7024: the folder belongs to another member. FA-7203: the invitation has
+    /// expired.</exception>
+    public JoinRequest Join(InvitationFile invitation, DateTimeOffset now)
+    {
+        using var root = Certificates.Parse(invitation.Root);
+        using var certificate = Certificates.Parse(invitation.Certificate);
+        if (Certificates.FaultOf(certificate, root, Certificates.ClientUsage, now, "") is { } fault)
+            throw new FaultException(new Fault(FaultNumber.InvitationUnusable,
+                $"The invitation cannot be used. {fault.What}", $"{invitation.Name}.invite",
+                "Check this machine's clock. If it is right, ask the federation's office for a new invitation."));
+        var owner = new IdentityOwner(invitation.Name, invitation.Role, $"{Certificates.ComputeFingerprint(root)}");
+        if (File.Exists(OwnerPath) && ReadOwner() != owner)
+            throw new FaultException(new Fault(FaultNumber.FolderTaken,
+                "This folder belongs to another member, or to another federation.", path, "Choose another folder."));
+        PrivateFile.MakeFolder(path);
+        if (!File.Exists(KeyFile))
+        {
+            using var created = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            PrivateFile.Write(KeyFile, created);
+        }
+        using var key = PrivateFile.Read(KeyFile);
+        var request = JoinRequest.CreateFirst(invitation, key);
+        PrivateFile.WriteAllBytes(OwnerPath, MembershipJson.Write(owner), isFlushed: true);
+        PrivateFile.WriteAllBytes(RequestFile, MembershipJson.Write(new[] { request }), isFlushed: false);
+        PrivateFile.WriteAllBytes(InvitationPath, MembershipJson.Write(invitation), isFlushed: false);
+        return request;
+    }
+
+    /// <summary>Null if the member has no members file yet.</summary>
+    /// <exception cref="FaultException">FA-7012, FA-7013.</exception>
+    public MembersFile? ReadMembers() =>
+        File.Exists(MembersPath) ? Verify(MembersFile.ReadBytes(MembersPath), MembersPath) : null;
+
+    /// <summary>
+    /// Stores a members file, if the pinned root has signed it and the folder has no newer one. A running node uses it
+    /// within a second.
+    /// </summary>
+    /// <param name="where">Where the bytes come from, for a fault.</param>
+    /// <exception cref="FaultException">FA-7013: the file is forged. FA-7031: it is older.</exception>
+    public MembersFile Import(byte[] bytes, string where)
+    {
+        var file = Verify(bytes, where);
+        if (CheckVersion(file, ReadStoredVersion(), where) is { } older)
+            throw new FaultException(ExitCode.VerificationFailed, older);
+        Store(file);
+        FinishJoining(file);
+        return file;
+    }
+
+    /// <summary>Deletes the invitation if this members file grants the member's request.</summary>
+    public void FinishJoining(MembersFile file)
+    {
+        if (!IsWaiting)
+            return;
+        var request = ReadRequest();
+        if (file.List.UsedInvitations.Contains(request.Serial) && file.List.Find(request.Name)?.Key == request.Key)
+            File.Delete(InvitationPath);
+    }
+
+    /// <summary>FA-7031 if the file is older than a known version; else null.</summary>
+    internal static Fault? CheckVersion(MembersFile file, int known, string where)
+    {
+        if (file.List.Version >= known)
+            return null;
+        return new Fault(FaultNumber.MembersFileOlder,
+            $"The members file has version {file.List.Version}, but this member already knows version {known}. The "
+                + "older file may admit revoked members.", where, "Get the newest file from the federation's office.");
+    }
+
+    internal MembersFile Verify(byte[] bytes, string where) =>
+        MembersFile.Open(bytes, Digest.Parse(ReadOwner().Fingerprint), where);
+
+    // Several processes may share the folder, so each writes its own temporary file.
+    internal void Store(MembersFile file)
+    {
+        var own = $"{MembersPath}.{Guid.NewGuid():N}";
+        PrivateFile.WriteAllBytes(own, file.Bytes, isFlushed: true);
+        File.Move(own, MembersPath, overwrite: true);
+    }
+
+    // A genuine file may replace a damaged one.
+    private int ReadStoredVersion()
+    {
+        try
+        {
+            return ReadMembers()?.List.Version ?? 0;
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.MembersFileForged)
+        {
+            return 0;
+        }
+    }
+}

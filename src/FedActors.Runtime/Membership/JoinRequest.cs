@@ -1,0 +1,81 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Runtime.Membership;
+
+/// <summary>
+/// Asks the office for a certificate. The request is public. The hub passes it on, but cannot change its name or key.
+/// </summary>
+/// <param name="Key">The member's public key, 128 hex digits.</param>
+/// <param name="Serial">The serial number of the invitation. In a renewal: that of the member's newest certificate. So
+/// each request counts once.</param>
+/// <param name="KeySignature">By <paramref name="Key"/>.</param>
+/// <param name="InvitationSignature">By the invitation's one-time key. Null in a renewal.</param>
+public sealed record JoinRequest(
+    string Name, string Key, string Serial, string KeySignature, string? InvitationSignature)
+{
+    /// <summary>Makes the request of an invited member.</summary>
+    public static JoinRequest CreateFirst(InvitationFile invitation, ECDsa key)
+    {
+        using var root = Certificates.Parse(invitation.Root);
+        using var certificate = invitation.LoadCertificate();
+        using var oneTimeKey = certificate.GetECDsaPrivateKey()!;
+        var fingerprint = Certificates.ComputeFingerprint(root);
+        var request = Create(invitation.Name, key, certificate.SerialNumber, fingerprint);
+        return request with { InvitationSignature = request.Sign(oneTimeKey, fingerprint) };
+    }
+
+    /// <summary>Makes a request that only the member's own key signs, as for a renewal.</summary>
+    public static JoinRequest Create(string name, ECDsa key, string serial, Digest fingerprint)
+    {
+        var request = new JoinRequest(name, Certificates.WriteKey(SitePublicKey.Of(key)), serial, "", null);
+        return request with { KeySignature = request.Sign(key, fingerprint) };
+    }
+
+    /// <summary>Reads a file of requests, as <c>join</c> and <c>members pull</c> write it.</summary>
+    /// <exception cref="FaultException">FA-7025.</exception>
+    public static JoinRequest[] ReadAll(string path)
+    {
+        var malformed = new Fault(FaultNumber.RequestMalformed, "This file is missing, or holds no requests.",
+            path, "Give a file that 'fedactors members pull' or 'fedactors join' wrote.");
+        var requests = MembershipJson.Read<JoinRequest[]>(path, malformed);
+        return requests.Any(request => request is null) ? throw new FaultException(malformed) : requests;
+    }
+
+    /// <summary>
+    /// The code that the member and the office compare by telephone. It has 80 bits, and follows from the root, the
+    /// name and the key. So it exposes a stolen invitation as well as a forged one.
+    /// </summary>
+    public string ComputeCode(Digest fingerprint)
+    {
+        var hash = new CanonicalWriter("FA/join-code/v1").Digest(fingerprint).Text(Name).Text(Key).Seal();
+        return string.Join('-', $"{hash}"[..20].Chunk(4).Select(digits => new string(digits)));
+    }
+
+    /// <summary>Whether the request has the signature of its own key, and of the invitation if there is one.</summary>
+    /// <param name="oneTimeKey">The public key of the invitation; null for a renewal.</param>
+    public bool IsSigned(Digest fingerprint, SitePublicKey? oneTimeKey)
+    {
+        try
+        {
+            var statement = Statement(fingerprint);
+            if (!Certificates.ParseKey(Key).Verifies(statement, new Signature(Convert.FromHexString(KeySignature))))
+                return false;
+            if (oneTimeKey is null || InvitationSignature is null)
+                return oneTimeKey is null && InvitationSignature is null;
+            return oneTimeKey.Verifies(statement, new Signature(Convert.FromHexString(InvitationSignature)));
+        }
+        catch (Exception e) when (MembershipJson.IsMalformed(e))
+        {
+            return false;
+        }
+    }
+
+    private Digest Statement(Digest fingerprint) =>
+        new CanonicalWriter("FA/join/v1").Digest(fingerprint).Text(Name).Text(Key).Text(Serial).Seal();
+
+    private string Sign(ECDsa key, Digest fingerprint) =>
+        Convert.ToHexStringLower(key.SignHash(Statement(fingerprint).ToBytes()));
+}

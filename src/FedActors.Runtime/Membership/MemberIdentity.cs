@@ -1,0 +1,264 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Runtime.Membership;
+
+/// <summary>
+/// An admitted member at work: its private key and its newest members file. The key signs messages and opens TLS
+/// connections. Thread-safe.
+/// </summary>
+public sealed class MemberIdentity : IDisposable
+{
+    // In a node's data folder: the fingerprint and the version of the newest members file that the node has used.
+    private const string NewestName = "newest-members";
+
+    private readonly Lock _gate = new();
+    private volatile MembersFile _members;
+    private volatile X509Certificate2 _certificate;
+    private string? _data;
+
+    private MemberIdentity(IdentityFolder folder, Member member, MembersFile members, ECDsa key)
+    {
+        Folder = folder;
+        Name = member.Name;
+        Role = member.Role;
+        TlsKey = key;
+        SiteKey = SiteKey.Own(PrivateFile.Read(folder.KeyFile));
+        _members = members;
+        _certificate = Certificates.Parse(member.Certificate);
+        FirstCertificate = _certificate;
+    }
+
+    /// <summary>Is raised after a newer members file was accepted, on the thread that accepted it.</summary>
+    public event Action? Changed;
+
+    /// <summary>The member's files.</summary>
+    public IdentityFolder Folder { get; }
+
+    /// <summary>The member's name.</summary>
+    public string Name { get; }
+
+    /// <summary>The member's role.</summary>
+    public Role Role { get; }
+
+    /// <summary>The private key, for TLS.</summary>
+    public ECDsa TlsKey { get; }
+
+    /// <summary>The same key, for signatures.</summary>
+    public SiteKey SiteKey { get; }
+
+    /// <summary>The newest members file.</summary>
+    public MembersFile Members => _members;
+
+    /// <summary>The keys in the newest members file.</summary>
+    public Roster Roster => _members.Roster;
+
+    /// <summary>The member's newest certificate. It counts for new connections.</summary>
+    public X509Certificate2 Certificate => _certificate;
+
+    /// <summary>The certificate when the identity was opened. A node in a cluster keeps it.</summary>
+    public X509Certificate2 FirstCertificate { get; }
+
+    /// <summary>The hub's first address.</summary>
+    public HostPort HubAddress => _members.List.Hubs[0];
+
+    /// <summary>Reads an identity folder. It does not check dates.</summary>
+    /// <exception cref="FaultException">The folder is unusable, or its members file does not name its key.</exception>
+    public static MemberIdentity Open(string path)
+    {
+        var folder = new IdentityFolder(path);
+        var owner = folder.ReadOwner();
+        var members = folder.ReadMembers();
+        var key = PrivateFile.Read(folder.KeyFile);
+        var publicKey = SitePublicKey.Of(key);
+        if (members?.Find(owner.Name, publicKey) is { } member)
+            return new MemberIdentity(folder, member, members, key);
+        key.Dispose();
+        if (members?.Revokes(publicKey) == true)
+            throw new FaultException(ExplainRevocation(owner.Name, path));
+        if (members is null || folder.IsWaiting)
+            throw new FaultException(ExitCode.NotReady, ExplainWaiting(folder));
+        throw new FaultException(new Fault(FaultNumber.KeyOfAnother,
+            $"The members file does not name '{owner.Name}' with this private key.", folder.KeyFile,
+            "Restore the key that 'fedactors join' made, or join again with a new invitation."));
+    }
+
+    /// <summary>Opens a node's identity, and checks that the node can run with it.</summary>
+    /// <exception cref="FaultException">It cannot.</exception>
+    public static MemberIdentity Open(NodePlan plan, TimeProvider clock)
+    {
+        var identity = Open(plan.Identity);
+        var now = clock.GetUtcNow();
+        var faults = identity.FindFaults(plan, now);
+        if (faults.Count == 0)
+            return identity;
+        // After a boot, the clock can be wrong for a moment. A service manager may start the node again.
+        var isEarly = faults.Count == 1 && now < identity.Certificate.NotBefore;
+        identity.Dispose();
+        throw new FaultException(isEarly ? ExitCode.NotReady : ExitCode.BadInput, faults);
+    }
+
+    /// <summary>FA-7202: the office has not admitted the owner of this folder yet.</summary>
+    public static Fault ExplainWaiting(IdentityFolder folder) => new(FaultNumber.NotAdmitted,
+        $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
+        "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
+            + "its first file with 'fedactors members import'.");
+
+    /// <summary>The reasons why a node cannot start with this identity.</summary>
+    public List<Fault> FindFaults(NodePlan plan, DateTimeOffset now)
+    {
+        var faults = new List<Fault>();
+        if (CheckCertificate(now) is { } invalid)
+            faults.Add(invalid);
+        if (Role != (plan.Role == NodeRole.Hub ? Role.Hub : Role.Hospital))
+            faults.Add(new Fault(FaultNumber.IdentityOfAnotherRole,
+                $"'{Name}' has joined with the role {Names.Of(Role)}.", $"{plan.File}: node.role",
+                "Set node.role to this role, or set node.identity to this node's own folder."));
+        var mark = Path.Combine(plan.Data, NewestName);
+        if (IdentityFolder.CheckVersion(Members, ReadNewestVersion(mark), Folder.MembersPath) is { } older)
+            faults.Add(older with { Fix = $"{older.Fix} Then run 'fedactors members import'." });
+        return faults;
+    }
+
+    /// <summary>Why the member's own certificate is expired or revoked; null if it is valid.</summary>
+    public Fault? CheckCertificate(DateTimeOffset now)
+    {
+        if (Members.Find(Name, SiteKey.Public) is null)
+            return ExplainRevocation(Name, Folder.Location);
+        return Certificates.FaultOf(Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
+    }
+
+    /// <summary>Warns of what expires within <see cref="Certificates.Notice"/>, and of an expired file.</summary>
+    /// <param name="isInCluster">A node in a cluster keeps the certificate of its start.</param>
+    public IEnumerable<Fault> ListNotices(DateTimeOffset now, bool isInCluster = false)
+    {
+        var used = isInCluster ? FirstCertificate : Certificate;
+        var until = used.NotAfter.ToUniversalTime();
+        if (until - now < Certificates.Notice)
+        {
+            var fix = used.Equals(Certificate)
+                ? "The member asks for a new one by itself. The hub's operator runs 'fedactors members pull', and the "
+                    + "office admits the request."
+                : "The members file has a newer certificate. Restart this node, so that the cluster uses it too.";
+            yield return new Fault(FaultNumber.CertificateExpiresSoon,
+                $"The certificate of '{Name}' expires on {until:u}.", Folder.Location, fix);
+        }
+        var members = Members;
+        if (members.CheckExpiry(now) is { } expired)
+            yield return expired;
+        else if (members.List.Expires - now < Certificates.Notice)
+            yield return new Fault(FaultNumber.MembersFileExpiresSoon,
+                $"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then.",
+                Folder.MembersPath,
+                "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'.");
+    }
+
+    /// <summary>The request for a new certificate; null if the current one does not expire soon.</summary>
+    public JoinRequest? CreateRenewal(DateTimeOffset now)
+    {
+        var certificate = Certificate;
+        if (certificate.NotAfter.ToUniversalTime() - now >= Certificates.Notice)
+            return null;
+        return JoinRequest.Create(Name, TlsKey, certificate.SerialNumber, Roster.Federation);
+    }
+
+    /// <summary>Uses and stores a members file, if the pinned root has signed it and its version is higher.</summary>
+    /// <param name="where">Where the bytes come from, for a fault.</param>
+    /// <returns>False if the member already uses this version.</returns>
+    /// <exception cref="FaultException">FA-7013: the file is forged. FA-7031: it is older. FA-7207: it is in use, but
+    /// could not be stored.</exception>
+    public bool Accept(byte[] bytes, string where)
+    {
+        var file = MembersFile.Open(bytes, Roster.Federation, where);
+        lock (_gate)
+        {
+            if (IdentityFolder.CheckVersion(file, Members.List.Version, where) is { } older)
+                throw new FaultException(ExitCode.VerificationFailed, older);
+            if (file.List.Version == Members.List.Version)
+                return false;
+            if (file.Find(Name, SiteKey.Public) is { } own && own.Serial != Certificate.SerialNumber)
+                _certificate = Certificates.Parse(own.Certificate);
+            _members = file;
+        }
+        // A full disk must not delay a revocation, so the file counts before it is stored.
+        Changed?.Invoke();
+        Store();
+        return true;
+    }
+
+    /// <summary>Records the file's version in a node's data folder, now and for each newer file.</summary>
+    public void RememberIn(string data)
+    {
+        lock (_gate)
+        {
+            _data = data;
+            Remember();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        TlsKey.Dispose();
+        SiteKey.Dispose();
+    }
+
+    private void Store()
+    {
+        try
+        {
+            lock (_gate)
+            {
+                Folder.Import(Members.Bytes, Folder.MembersPath);
+                Remember();
+            }
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.MembersFileOlder)
+        {
+            // Another process has stored an even newer file.
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.MembersFileNotStored,
+                $"The members file of version {Roster.Version} is in use, but cannot be stored. A restart loses it.",
+                Folder.MembersPath, "Let this user write the folder, and free some space. Then import the file."));
+        }
+    }
+
+    private void Remember()
+    {
+        try
+        {
+            if (_data is not null)
+                PrivateFile.WriteAllText(Path.Combine(_data, NewestName), $"{Roster.Federation} {Roster.Version}");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A node must start with a full disk too. Its health check reports the disk.
+        }
+    }
+
+    private int ReadNewestVersion(string mark)
+    {
+        try
+        {
+            var words = File.ReadAllText(mark).Split(' ');
+            if (words.Length != 2 || words[0] != $"{Roster.Federation}")
+                return 0;
+            return int.TryParse(words[1], CultureInfo.InvariantCulture, out var version) ? version : 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0;                                                           // the node's first start
+        }
+    }
+
+    private static Fault ExplainRevocation(string name, string where) => new(FaultNumber.CertificateRevoked,
+        $"The office has revoked or replaced the key of '{name}'.", where,
+        "Ask the federation's office for the reason. To return, move the identity folder away and join again.");
+}

@@ -1,0 +1,143 @@
+using System.Collections.Frozen;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+
+namespace FedActors.Runtime.Membership;
+
+/// <summary>
+/// The public file that says who belongs to a federation. The office's root signs it. The file holds the root's
+/// certificate, so the root's fingerprint is enough to check it. The hub only relays the file.
+/// </summary>
+public sealed class MembersFile
+{
+    /// <summary>The file's name at the office and in an identity folder.</summary>
+    public const string UsualName = "members.json";
+
+    private const string Schema = "fedactors.members/1";
+
+    private readonly FrozenDictionary<string, Member> _members;
+
+    private MembersFile(byte[] bytes, X509Certificate2 root, MembersList list)
+    {
+        Bytes = bytes;
+        Root = root;
+        List = list;
+        _members = list.Members.ToFrozenDictionary(member => member.Name);
+        Roster = CreateRoster(list, Certificates.ComputeFingerprint(root));
+    }
+
+    /// <summary>The file as the office wrote it. Do not change the array.</summary>
+    public byte[] Bytes { get; }
+
+    /// <summary>The certificate of the office's root.</summary>
+    public X509Certificate2 Root { get; }
+
+    /// <summary>The signed content.</summary>
+    public MembersList List { get; }
+
+    /// <summary>The keys of the hub, the hospitals and the people.</summary>
+    public Roster Roster { get; }
+
+    /// <summary>Checks the office's signature, and returns the members. An expired file passes.</summary>
+    /// <exception cref="FaultException">FA-7013, exit code 6: the root with this fingerprint has not signed the
+    /// file.</exception>
+    /// <param name="where">Where the bytes come from, for the fault.</param>
+    public static MembersFile Open(byte[] bytes, Digest fingerprint, string where)
+    {
+        try
+        {
+            var signed = MembershipJson.Parse<SignedList>(bytes);
+            if (signed.Schema != Schema)
+                throw Forged("Another version of FedActors wrote the members file.", where);
+            var root = Certificates.Parse(signed.Root);
+            if (Certificates.ComputeFingerprint(root) != fingerprint)
+                throw Forged("The members file belongs to another federation: the fingerprint differs.", where);
+            var signature = new Signature(Convert.FromHexString(signed.Signature));
+            if (HasGaps(signed.List) || !Certificates.KeyOf(root).Verifies(signed.List.Statement(), signature))
+                throw Forged("The office's signature does not match the members file.", where);
+            return new MembersFile(bytes, root, signed.List);
+        }
+        catch (Exception e) when (MembershipJson.IsMalformed(e))
+        {
+            throw Forged("This is not a members file, or the file is damaged.", where);
+        }
+    }
+
+    /// <summary>Reads the bytes of a members file from the disk, without checking them.</summary>
+    /// <exception cref="FaultException">FA-7012: the file cannot be read.</exception>
+    public static byte[] ReadBytes(string path)
+    {
+        try
+        {
+            return File.ReadAllBytes(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(FaultNumber.IdentityUnreadable, "The members file cannot be read.",
+                path, "Give the file that 'fedactors office admit' wrote. Check that this user may read it."));
+        }
+    }
+
+    /// <summary>Makes the bytes of a members file.</summary>
+    public static byte[] Sign(MembersList list, X509Certificate2 root, ECDsa rootKey)
+    {
+        var signature = Convert.ToHexStringLower(rootKey.SignHash(list.Statement().ToBytes()));
+        return MembershipJson.Write(new SignedList(Schema, list, Convert.ToBase64String(root.RawData), signature));
+    }
+
+    /// <summary>The member with this name and this key; null if there is none.</summary>
+    public Member? Find(string name, SitePublicKey key)
+    {
+        if (_members.TryGetValue(name, out var member) && member.Key == Certificates.WriteKey(key))
+            return member;
+        return null;
+    }
+
+    /// <summary>Whether the office has revoked or replaced this key.</summary>
+    public bool Revokes(SitePublicKey key)
+    {
+        var text = Certificates.WriteKey(key);
+        return List.Revoked.Any(revocation => revocation.Key == text);
+    }
+
+    /// <summary>FA-7200 if the file has expired; else null.</summary>
+    public Fault? CheckExpiry(DateTimeOffset now)
+    {
+        if (now <= List.Expires)
+            return null;
+        return new Fault(FaultNumber.MembersFileExpired,
+            $"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. Hospitals release "
+                + "nothing until they have a newer file.", UsualName,
+            "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'. If the "
+                + "hub withholds the file, get it from the office and run 'fedactors members import'.");
+    }
+
+    // JSON may hold null in place of an array's element.
+    private static bool HasGaps(MembersList list) => list.Hubs.Contains(null!) || list.Members.Contains(null!)
+        || list.Revoked.Contains(null!) || list.UsedInvitations.Contains(null!);
+
+    private static Roster CreateRoster(MembersList list, Digest fingerprint)
+    {
+        var hub = list.Members.FirstOrDefault(member => member.Role == Role.Hub);
+        if (hub is null || list.Hubs.IsEmpty)
+            throw new FormatException("A members file names a hub and its address.");
+        var hospitals = list.Members.Where(member => member.Role == Role.Hospital)
+            .Select(member => KeyValuePair.Create(new HospitalId(member.Name), Certificates.ParseKey(member.Key)));
+        var people = list.Members.Where(member => member.Role is not (Role.Hub or Role.Hospital))
+            .Select(member => new Person(member.Name, member.Role, Certificates.ParseKey(member.Key)));
+        return new Roster(Certificates.ParseKey(hub.Key), hospitals)
+        {
+            Version = list.Version,
+            Federation = fingerprint,
+            People = [.. people],
+        };
+    }
+
+    private static FaultException Forged(string what, string where) => new(ExitCode.VerificationFailed, new Fault(
+        FaultNumber.MembersFileForged, what, where,
+        "Do not use this file. Get it again from the federation's office, and compare the fingerprint by telephone."));
+
+    private sealed record SignedList(string Schema, MembersList List, string Root, string Signature);
+}

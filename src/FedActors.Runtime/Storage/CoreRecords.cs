@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using FedActors.Core.Evaluation;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using static FedActors.Actors.Storage.RecordSchema;
+using static FedActors.Core.Rounds.RoundProtocol;
+using static FedActors.Core.Rounds.SupervisionProtocol;
+using static FedActors.Core.Rounds.WitnessProtocol;
+using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using Inbox = FedActors.Core.SecureAggregation.SecureAggregationProtocol.Inbox;
+
+namespace FedActors.Runtime.Storage;
+
+/// <summary>The messages of Core and the records within them. The wire and the journals share these lines.</summary>
+internal static class CoreRecords
+{
+    public static ImmutableArray<Line> Lines { get; } =
+    [
+        Message<RoundOffered>("round-offered/1",
+            "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster", "Findings", "AsksOnly"),
+        Message<Ready>("ready/1", "Id", "Hospital"),
+        Message<Queued>("queued/1", "Id", "Hospital"),
+        Message<JobClosed>("job-closed/1", "Id"),
+        Message<UpdateReady>("update-ready/1", "Id", "Hospital"),
+        Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail", "Number"),
+        Message<UploadRequested>("upload-requested/1", "Id", "FromOffset", "Credit", "Session", "Total", "File"),
+        Message<UpdateChunk>("update-chunk/1", "Id", "Hospital", "Offset", "Total", "Content", "Bytes", "Ledger"),
+        Message<SumPublished>("sum-published/1", "Id", "Residues", "Fetched"),
+        Message<RoundClosed>("round-closed/1", "Id", "Committed", "Ledgers"),
+        Message<SumApplied>("sum-followed/1", "Id", "Hospital"),
+        Message<ModelUnknown>("model-unknown/1", "Id", "Hospital", "Claim"),
+        Message<SignatureWanted>("signature-wanted/1", "Id", "Claim"),
+        Message<ModelSigned>("model-signed/1", "Id", "Hospital", "Claim", "Signature"),
+        Message<ModelProven>("model-proven/1", "Id", "Claim", "Signatures"),
+
+        Message<LedgersAsked>("ledgers-asked/1", "Of"),
+        Message<LedgersRemembered>("ledgers-remembered/1", "Hospital", "Heads", "NominalPatients"),
+
+        Message<StudyProtocol.AnswersWanted>("answers-wanted/1", "Number", "Requests"),
+        Message<StudyProtocol.Answered>("answered/1", "Hospital", "Number", "Answers"),
+        Message<StudyProtocol.StudyRelayed>("study-relayed/1", "Study"),
+        Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
+        Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
+        Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
+        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers"),
+        Part<StudyProtocol.OfferedDataset>("Name", "Columns"),
+
+        Message<SigningProtocol.ResultOffered>("result-offered/1", "Id", "Result", "Model", "Rounds"),
+        Message<SigningProtocol.ResultAnswered>("result-answered/1", "Id", "Result", "Answer"),
+        Part<ResultAnswer>("Hospital", "Verdict", "Detail", "Link", "Signature"),
+        Part<RoundRecord>(
+            "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
+            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
+        Part<Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
+        Part<Metrics>(
+            "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
+            "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",
+            "Hospitals", "N", "Missed", "FalseAlarms", "Beyond", "Events", "Positives", "Own"),
+        Part<OwnMetric>("Metric", "Mean", "Low", "High", "Patients"),
+
+        Message<RoundOpen>("round-open/1", "Spec", "Signature"),
+        Message<Advertise>("advertise/1",
+            "Session", "Hospital", "EnvelopeKey", "MaskKey", "SeedCommitment", "Beacon", "Signature", "Ledger"),
+        Message<Roster1>("roster1/1", "Session", "Adverts", "Signature"),
+        Message<Shares>("shares/1", "Session", "Hospital", "KeysHash", "Envelopes", "Signature"),
+        Message<Inbox>("inbox/1", "Session", "To", "Sharers", "Envelopes", "Signature", "Beside"),
+        Message<MaskedWanted>("masked-wanted/1", "Session", "Signature"),
+        Message<Masked>("masked/1", "Session", "Hospital", "KeysHash", "SharersHash", "Vector", "Signature"),
+        Message<MaskedChunk>("masked-chunk/1", "Session", "Hospital", "Index", "Bytes"),
+        Message<Survivors>("survivors/1", "Session", "Hospitals", "Signature"),
+        Message<Consistency>("consistency/1",
+            "Session", "Hospital", "KeysHash", "SharersHash", "SurvivorsHash", "Model", "Signature"),
+        Message<UnmaskRequest>("unmask-request/1", "Session", "SurvivorsHash", "Signatures", "Signature"),
+        Message<UnmaskResponse>("unmask-response/1", "Session", "Hospital", "SurvivorsHash", "Shares", "Signature"),
+        Message<Result>("result/1", "Session", "Hospitals", "Sum", "Signatures", "Signature"),
+        Message<Withdrawal>("withdrawal/1",
+            "Session", "Hospital", "Code", "Culprit", "Evidence", "Signature", "Ledger"),
+        Message<Abort>("abort/1", "Session", "Code", "Culprits", "Signature"),
+
+        // Only between the nodes of a hub, beside the messages of ControlSerializer.
+        Message<BeginSession>("begin-session/1", "Id", "Spec", "Trained", "Journal", "Accumulator", "Ledgers"),
+        Message<SessionAdvanced>("session-advanced/1", "Id", "Fixed"),
+        Message<LedgersShown>("ledgers-shown/1", "Id", "Heads"),
+        Message<CollectionEnded>("collection-ended/1", "Id", "Complete", "Accumulator", "Name", "BytesReceived"),
+
+        Part<AggregationEvent.KeysFixed>("Session", "Adverts"),
+        Part<AggregationEvent.SharesFixed>("Session", "Sharers"),
+        Part<AggregationEvent.SurvivorSetFixed>("Session", "Survivors", "Accumulator"),
+        Part<AggregationEvent.Sharer>("Hospital", "Statement"),
+
+        Part<SignedStudy>("Federation", "Plan", "Author", "Signature"),
+        Part<StudyPlan>(
+            "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget"),
+        Part<SignedJob>("Study", "Text", "Author", "Signature"),
+
+        Part<RoundId>("Job", "Round", "Attempt"),
+        Plan<JobPlan>(), Plan<ModelPlan>(), Plan<TrainingPlan>(), Plan<ServerPlan>(), Plan<RobustPlan>(),
+        Plan<CohortRules>(), Plan<SecureAggregationPlan>(), Plan<PrivacyPlan>(), Plan<EvaluationPlan>(),
+        Plan<DeclaredColumn>(), Plan<Metric>(),
+        Part<RoundSpec>(
+            "Training", "Round", "Attempt", "Roster", "Model", "Task", "PreviousSum", "Cohort", "Ring", "Thresholds",
+            "Graph", "Noise", "Deadlines"),
+        Part<RingSpec>(
+            "WordBits", "Coordinates", "ConstantOne", "FractionBits", "Range", "WeightCap", "NoiseTail", "FullWeight",
+            "Statistics", "Tensors"),
+        Part<Thresholds>("Hospitals", "Corrupt", "Quorum", "MinSurvivors"),
+        Part<GraphSpec>("Degree", "Threshold", "DropoutPercent"),
+        Part<NoiseSpec>("Kind", "Scale", "MinHonest"),
+        Part<PhaseDeadlines>("Keys", "Shares", "Masked", "Unmask"),
+        Part<ModelClaim>("Training", "Round", "Model"),
+        Part<SealedShares>("Peer", "Envelope"),
+        Part<SurvivorSignature>("Hospital", "Signature"),
+        Part<ReleasedShare>("Owner", "Share"),
+        Part<SignedLedgerHead>("Hospital", "Scope", "Head", "Signature"),
+        Part<LedgerHead>("Sequence", "Hash", "Spent"),
+        Part<PrivacyBudget>("Epsilon", "Delta"),
+
+        OneOf<AggregationEvent>(
+            typeof(AggregationEvent.KeysFixed), typeof(AggregationEvent.SharesFixed),
+            typeof(AggregationEvent.SurvivorSetFixed)),
+    ];
+
+    private static Line Plan<T>() => Part<T>([.. SettingFields.Of(typeof(T)).Select(field => field.Property.Name)]);
+}

@@ -1,0 +1,191 @@
+using System.Data.Common;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using Npgsql;
+
+namespace FedActors.Runtime.Storage;
+
+/// <summary>
+/// A node's database on a PostgreSQL server. The connection is tested before any actor starts. So problems are reported
+/// within seconds and by name, while the journal would only report a timeout.
+/// </summary>
+public sealed class PostgresDatabase : StateDatabase
+{
+    // Time to open a connection, in seconds. If a leader stops in the middle of a write, the server also releases its
+    // locks after twice this time.
+    private const int Seconds = 5;
+
+    private const string EpochSetting = "fedactors.epoch";
+
+    private const string ListTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
+
+    internal PostgresDatabase(string connectionString) : base(connectionString)
+    {
+    }
+
+    internal override string BytesType => "BYTEA";
+
+    // The library's name for every server from version 15 on.
+    protected override string Provider => "PostgreSQL.15";
+
+    /// <exception cref="FaultException">FA-7130 to FA-7137: the database cannot be reached or used, or is not safe for
+    /// a journal. FA-3009: it has another format.</exception>
+    public static StateDatabase Open(PostgresPlan plan)
+    {
+        var database = new PostgresDatabase(StringOf(plan));
+        try
+        {
+            using (var reader = database.CreateConnection())
+                JournalFormat.Check(reader, ListTables, $"{plan.Place}.database");
+            using var connection = database.Connect();
+            using var command =
+                connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
+            if (command.ExecuteScalar() is not "on/on")
+                throw Refused(ExitCode.BadInput, FaultNumber.DatabaseNotDurable,
+                    "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
+                        + "could lose committed data.",
+                    "host",
+                    "Turn both settings on in postgresql.conf.");
+            return database;
+        }
+        catch (PostgresException e)
+        {
+            throw e.SqlState switch
+            {
+                PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
+                    LoginRefused(e.MessageText),
+                PostgresErrorCodes.InvalidCatalogName => Refused(ExitCode.BadInput, FaultNumber.DatabaseMissing,
+                    $"The server has no database '{plan.Database}'.", "database",
+                    $"Create the database with 'createdb --owner={plan.User} {plan.Database}', or correct the name."),
+                PostgresErrorCodes.InsufficientPrivilege =>
+                Refused(ExitCode.BadInput, FaultNumber.DatabaseRightsMissing,
+                    $"User '{plan.User}' may not create or write tables in the database: {e.MessageText}.", "user",
+                    $"Make the user the owner of the database: ALTER DATABASE {plan.Database} OWNER TO {plan.User}."),
+                PostgresErrorCodes.CannotConnectNow => Unreachable(e.MessageText),
+                _ => Refused(ExitCode.CannotConnect, FaultNumber.DatabaseFailed,
+                $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
+                    "Read the server's log. The node needs a database that it may write."),
+            };
+        }
+        catch (NpgsqlException e) when (e.GetBaseException() is SocketException or TimeoutException)
+        {
+            throw Unreachable(e.GetBaseException().Message);
+        }
+        catch (NpgsqlException e) when (e.GetBaseException() is AuthenticationException
+            || e.Message.Contains("SSL", StringComparison.Ordinal))
+        {
+            throw Refused(ExitCode.CannotConnect, FaultNumber.DatabaseTlsFailed,
+                $"The TLS connection to the server failed: {e.GetBaseException().Message.TrimEnd('.')}.",
+                "tls",
+                "Set root-certificate to the root of the server's certificate. Set host to the name "
+                    + "in that certificate.");
+        }
+        catch (NpgsqlException e) when (e.Message.Contains("password", StringComparison.Ordinal))
+        {
+            throw LoginRefused("the server needs a password, but none is set");
+        }
+        catch (NpgsqlException e)
+        {
+            throw Refused(ExitCode.CannotConnect, FaultNumber.DatabaseFailed,
+                $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
+                "Read the server's log. The node needs a database that it may write.");
+        }
+
+        FaultException Unreachable(string reason) => Refused(ExitCode.CannotConnect, FaultNumber.DatabaseUnreachable,
+            $"The database does not answer at {plan.Host}:{plan.Port}: {reason.TrimEnd('.')}.", "host",
+            "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
+
+        FaultException LoginRefused(string reason) => Refused(ExitCode.BadInput, FaultNumber.DatabaseLoginRefused,
+            $"The server refused the login of '{plan.User}': {reason.TrimEnd('.')}.", plan.PasswordFile.Length > 0
+            ? "password-file" : "user",
+            "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "
+                + "user from this machine.");
+
+        FaultException Refused(ExitCode exitCode, FaultNumber number, string what, string key, string fix) =>
+            new(exitCode, new Fault(number, what, $"{plan.Place}.{key}", fix));
+    }
+
+    /// <summary>Whether the database has no table.</summary>
+    /// <exception cref="NpgsqlException">The database cannot be reached.</exception>
+    internal static bool IsEmpty(PostgresPlan plan)
+    {
+        using var connection = new NpgsqlConnection(StringOf(plan));
+        connection.Open();
+        using var command = connection.Command(ListTables);
+        return command.ExecuteScalar() is null;
+    }
+
+    /// <summary>
+    /// Whether a write failed because another node has claimed the lead. Only the database function from <see
+    /// cref="Claim"/> raises this kind of exception.
+    /// </summary>
+    public static bool IsOfFormerLeader(Exception refusal) =>
+        refusal.GetBaseException() is PostgresException { SqlState: PostgresErrorCodes.RaiseException };
+
+    /// <summary>
+    /// Claims the lead of the hub. Starts a new epoch in the database and returns a database with this epoch. Each
+    /// write checks the epoch within its own transaction. So a later write of a former leader is always refused, even
+    /// if that leader was only paused.
+    /// </summary>
+    /// <remarks>The database must already have its tables. The journal creates them at its first use.</remarks>
+    /// <exception cref="NpgsqlException">The database cannot be reached. Then no node leads.</exception>
+    internal override (StateDatabase Database, long Epoch) Claim()
+    {
+        using var connection = Connect();
+        using var transaction = connection.BeginTransaction();
+        // Each write holds a shared lock on the epoch's row until it commits. A claim waits for this lock. A write that
+        // waited for a claim then reads the new epoch.
+        connection.Execute($$"""
+            SELECT pg_advisory_xact_lock(hashtext('fedactors-leader'));
+            CREATE TABLE IF NOT EXISTS leader (id int PRIMARY KEY CHECK (id = 1), epoch bigint NOT NULL);
+            INSERT INTO leader VALUES (1, 0) ON CONFLICT DO NOTHING;
+            CREATE OR REPLACE FUNCTION refuse_other_epochs() RETURNS trigger LANGUAGE plpgsql AS $$
+            DECLARE
+              held bigint;
+              own bigint := nullif(current_setting('{{EpochSetting}}', true), '')::bigint;
+            BEGIN
+              SELECT epoch INTO held FROM leader FOR SHARE;
+              IF own IS DISTINCT FROM held THEN
+                RAISE EXCEPTION 'Another node leads this hub: the epoch is %, this write is of %.', held, own;
+              END IF;
+              RETURN NULL;
+            END $$;
+            CREATE OR REPLACE TRIGGER refuse_other_epochs BEFORE INSERT OR UPDATE OR DELETE ON journal
+              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_epochs();
+            CREATE OR REPLACE TRIGGER refuse_other_epochs BEFORE INSERT OR UPDATE OR DELETE ON blobs
+              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_epochs();
+            """);
+        // Hospitals ignore a leader whose epoch is lower than the last one they saw. The epoch also follows the clock,
+        // so it still grows after the database was restored from an old copy.
+        using var command = connection.Command("""
+            UPDATE leader SET epoch = greatest(epoch + 1, extract(epoch FROM clock_timestamp())::bigint) RETURNING epoch
+            """);
+        var epoch = (long)command.ExecuteScalar()!;
+        transaction.Commit();
+        var own = new NpgsqlConnectionStringBuilder(ConnectionString);
+        own.Options += $" -c {EpochSetting}={epoch}";
+        return (new PostgresDatabase(own.ToString()), epoch);
+    }
+
+    internal override DbConnection CreateConnection() => new NpgsqlConnection(ConnectionString);
+
+    private static string StringOf(PostgresPlan plan) => new NpgsqlConnectionStringBuilder
+    {
+        Host = plan.Host,
+        Port = plan.Port,
+        Database = plan.Database,
+        Username = plan.User,
+        Password = plan.PasswordFile.Length > 0 ? PrivateFile.ReadPassword(plan.PasswordFile) : null,
+        SslMode = plan.Tls ? SslMode.VerifyFull : SslMode.Disable,
+        RootCertificate = plan.RootCertificate.Length > 0 ? plan.RootCertificate : null,
+        ApplicationName = "fedactors",
+        Timeout = Seconds,
+        CommandTimeout = 2 * Seconds,
+        // Finds idle connections that a restart of the server has ended. Otherwise the next command would fail.
+        KeepAlive = Seconds,
+        // The server's own setting may acknowledge a write before it is on the disk.
+        Options = $"-c synchronous_commit=on -c idle_in_transaction_session_timeout={2 * Seconds}s",
+    }.ToString();
+}

@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Runtime.Serialization;
+
+namespace FedActors.Runtime.Storage;
+
+/// <summary>
+/// The records of the wire or of the journal, one line each. A line names the record's properties in the order of their
+/// Protobuf field numbers: 1, 2, ... A change of a line needs a new <see cref="JournalFormat.Version"/> if a journal
+/// stores the record, and a new <see cref="Transport.ProtocolVersion.Current"/> if nodes send it.
+/// </summary>
+internal sealed class RecordSchema
+{
+    private readonly ImmutableDictionary<Type, Line> _lines;
+    private readonly ImmutableDictionary<string, Type> _manifests;
+    private readonly ConcurrentDictionary<Type, RecordCodec> _codecs = [];
+
+    public RecordSchema(params ImmutableArray<Line> lines)
+    {
+        _lines = lines.ToImmutableDictionary(line => line.Type);
+        _manifests = lines.Where(line => line.Manifest.Length > 0)
+            .ToImmutableDictionary(line => line.Manifest, line => line.Type);
+    }
+
+    /// <summary>All messages by manifest.</summary>
+    public IReadOnlyDictionary<string, Type> Manifests => _manifests;
+
+    /// <summary>One line for each manifest, field and case. A test compares them with the golden file.</summary>
+    public IEnumerable<string> Describe()
+    {
+        var messages = _manifests.Select(message => $"{message.Key} {CodecOf(message.Value).Type.Name}").ToArray();
+        var fields = _codecs.Values.SelectMany(codec => codec.Describe());
+        var cases = _lines.Values.SelectMany(line => line.Cases.Select((one, index) =>
+            $"{line.Type.Name} = {index + 1} {one.Name}"));
+        return messages.Concat(fields).Concat(cases).Order(StringComparer.Ordinal);
+    }
+
+    /// <exception cref="SerializationException">The schema does not list the message.</exception>
+    public (string Manifest, RecordCodec Codec) Of(object message) =>
+        _lines.TryGetValue(message.GetType(), out var line) && line.Manifest.Length > 0
+            ? (line.Manifest, CodecOf(line.Type))
+            : throw new SerializationException($"{message.GetType().Name} is not a message of this schema.");
+
+    public RecordCodec? Find(string manifest) =>
+        _manifests.TryGetValue(manifest, out var type) ? CodecOf(type) : null;
+
+    /// <summary>A record that is sent or stored by itself.</summary>
+    public static Line Message<T>(string manifest, params string[] names) => new(typeof(T), manifest, names, []);
+
+    /// <summary>A record within others.</summary>
+    public static Line Part<T>(params string[] names) => new(typeof(T), "", names, []);
+
+    /// <summary>One of several records: case 1, case 2, ... A new case goes to the end.</summary>
+    public static Line OneOf<T>(params Type[] cases) => new(typeof(T), "", [], cases);
+
+    // This recursion ends, because no record is a part of itself.
+    private RecordCodec CodecOf(Type type) => _codecs.GetOrAdd(type, type =>
+        new RecordCodec(type, LineOf(type).Names, PartOf));
+
+    private ValueCodec PartOf(Type type)
+    {
+        var line = LineOf(type);
+        return line.Cases.Length == 0
+            ? CodecOf(type).AsValue()
+            : ValueCodec.OneOf(type.Name, [.. line.Cases.Select(CodecOf)]);
+    }
+
+    private Line LineOf(Type type) =>
+        _lines.GetValueOrDefault(type)
+        ?? throw new InvalidOperationException($"{type.Name} has no line in the schema.");
+
+    /// <param name="Manifest">Empty if the record is a part of others.</param>
+    /// <param name="Names">The properties, in the order of their field numbers.</param>
+    /// <param name="Cases">The records that may stand for this type; else empty.</param>
+    public sealed record Line(Type Type, string Manifest, string[] Names, Type[] Cases);
+}

@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Runtime.Serialization;
+using FedActors.Core.Identity;
+using Google.Protobuf;
+using CoreBytes = FedActors.Core.Identity.ByteString;
+using ProtoBytes = Google.Protobuf.ByteString;
+
+namespace FedActors.Runtime.Storage;
+
+/// <summary>Writes and reads one type of value after its field's tag.</summary>
+/// <param name="Name">The name in the golden schema.</param>
+internal sealed record ValueCodec(
+    string Name, WireFormat.WireType Kind, Action<CodedOutputStream, object> Write, Func<CodedInputStream, object> Read)
+{
+    private static readonly ImmutableDictionary<Type, ValueCodec> Known = new Dictionary<Type, ValueCodec>
+    {
+        [typeof(int)] = Whole("int32", value => (int)value, value => checked((int)value)),
+        [typeof(long)] = Whole("int64", value => (long)value, value => value),
+        [typeof(bool)] = Whole("bool", value => (bool)value ? 1 : 0, value => value != 0),
+        [typeof(TimeSpan)] = Whole("ticks", value => ((TimeSpan)value).Ticks, value => TimeSpan.FromTicks(value)),
+        [typeof(DateTimeOffset)] = Whole("utc-ticks",
+            value => ((DateTimeOffset)value).UtcTicks, value => new DateTimeOffset(value, TimeSpan.Zero)),
+        [typeof(DateOnly)] = Whole("day",
+            value => ((DateOnly)value).DayNumber, value => DateOnly.FromDayNumber(checked((int)value))),
+        [typeof(double)] = new("double", WireFormat.WireType.Fixed64,
+            (output, value) => output.WriteDouble((double)value), input => input.ReadDouble()),
+        [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited,
+            (output, value) => output.WriteString((string)value), input => input.ReadString()),
+        [typeof(HospitalId)] = new("hospital", WireFormat.WireType.LengthDelimited,
+            (output, value) => output.WriteString(value.ToString()), input => new HospitalId(input.ReadString())),
+        [typeof(Digest)] = Raw<Digest>("digest", value => value.ToBytes(), bytes => new Digest(bytes)),
+        [typeof(Signature)] = Raw<Signature>("signature",
+            value => value.Span.ToArray(), bytes => bytes.Length == 0 ? default : new Signature(bytes)),
+        [typeof(CoreBytes)] = Raw<CoreBytes>("bytes", value => value.AsMemory(), bytes => CoreBytes.Own(bytes)),
+        [typeof(ImmutableArray<byte>)] = Raw<ImmutableArray<byte>>("bytes",
+            value => value.AsMemory(), ImmutableCollectionsMarshal.AsImmutableArray),
+    }.ToImmutableDictionary();
+
+    /// <summary>The codec of a scalar, or null if the type is a record.</summary>
+    public static ValueCodec? Of(Type type) => type.IsEnum ? Enumeration(type) : Known.GetValueOrDefault(type);
+
+    /// <summary>One of several record types. It is a message with one field, whose number tells the type.</summary>
+    public static ValueCodec OneOf(string name, ImmutableArray<RecordCodec> cases) => Message(
+        name,
+        value =>
+        {
+            var codec = cases.Single(one => one.Type == value.GetType());
+            using var stream = new MemoryStream();
+            using (var field = new CodedOutputStream(stream, leaveOpen: true))
+            {
+                field.WriteTag(cases.IndexOf(codec) + 1, WireFormat.WireType.LengthDelimited);
+                codec.AsValue().Write(field, value);
+            }
+            return stream.ToArray();
+        },
+        bytes =>
+        {
+            var field = bytes.CreateCodedInput();
+            var tag = field.ReadTag();
+            var number = WireFormat.GetTagFieldNumber(tag);
+            if (number < 1 || number > cases.Length
+                || WireFormat.GetTagWireType(tag) != WireFormat.WireType.LengthDelimited)
+                throw new SerializationException($"Case {number} is not a {name}.");
+            var value = cases[number - 1].AsValue().Read(field);
+            return field.IsAtEnd ? value : throw new SerializationException($"There is more than one {name}.");
+        });
+
+    /// <summary>A message within another.</summary>
+    public static ValueCodec Message(string name, Func<object, byte[]> write, Func<ProtoBytes, object> read) => new(
+        name, WireFormat.WireType.LengthDelimited,
+        (output, value) => WriteBytes(output, write(value)), input => read(input.ReadBytes()));
+
+    private static ValueCodec Whole(string name, Func<object, long> write, Func<long, object> read) => new(
+        name, WireFormat.WireType.Varint,
+        (output, value) => output.WriteInt64(write(value)), input => read(input.ReadInt64()));
+
+    private static ValueCodec Raw<T>(
+        string name, Func<T, ReadOnlyMemory<byte>> write, Func<byte[], T> read) where T : struct =>
+        new(name, WireFormat.WireType.LengthDelimited,
+            (output, value) => WriteBytes(output, write((T)value)), input => read(Array(input.ReadBytes())));
+
+    private static ValueCodec Enumeration(Type type) => Whole(
+        "enum", value => Convert.ToInt64(value, null), number => Enum.ToObject(type, number));
+
+    private static void WriteBytes(CodedOutputStream output, ReadOnlyMemory<byte> bytes) =>
+        output.WriteBytes(UnsafeByteOperations.UnsafeWrap(bytes));
+
+    // The caller owns these bytes, so a 64,000-byte chunk needs no second copy.
+    private static byte[] Array(ProtoBytes bytes) =>
+        MemoryMarshal.TryGetArray(bytes.Memory, out var segment) && segment.Count == segment.Array!.Length
+            ? segment.Array
+            : bytes.ToByteArray();
+}

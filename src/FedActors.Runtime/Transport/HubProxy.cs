@@ -1,0 +1,46 @@
+using System.Net;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Storage;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>The proxy between a hospital and its hub, and the login. The node file wins over the system's settings.
+/// </summary>
+/// <exception cref="Core.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
+internal sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
+{
+    private readonly NetworkCredential? _login = plan.User.Length == 0 ? null
+        : new(plan.User, plan.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(plan.PasswordFile));
+
+    private volatile bool _isBasicOnly, _hasTriedAnother;
+
+    /// <summary>The setting that names the proxy.</summary>
+    public string Setting => plan.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address";
+
+    public ICredentials? Credentials { get => this; set => throw new NotSupportedException(); }
+
+    public Uri? GetProxy(Uri destination) => plan.IsNone ? null
+        : plan.Address is { } own ? own
+        // .NET does not know this usual form.
+        : (Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY")) == "*"
+            || HttpClient.DefaultProxy.IsBypassed(destination) ? null
+        : HttpClient.DefaultProxy.GetProxy(destination);
+
+    public bool IsBypassed(Uri host) => GetProxy(host) is null;
+
+    public NetworkCredential? GetCredential(Uri uri, string authType)
+    {
+        var isBasic = authType.Equals("Basic", StringComparison.OrdinalIgnoreCase);
+        var login = _isBasicOnly && !isBasic ? null
+            : _login is not null || plan.Address is not null ? _login
+            : HttpClient.DefaultProxy.Credentials?.GetCredential(uri, authType);
+        _hasTriedAnother |= login is not null && !isBasic;
+        return login;
+    }
+
+    /// <summary>Call this after a refused login. .NET tries only the strongest kind of login that the proxy offers,
+    /// even if this machine cannot do NTLM or Kerberos.</summary>
+    /// <param name="isRepeated">Whether the refused request was already the second try.</param>
+    /// <returns>Whether to try again at once, with Basic.</returns>
+    public bool FallsBack(bool isRepeated) => _isBasicOnly = !isRepeated && _hasTriedAnother;
+}

@@ -1,0 +1,45 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Identity;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>Makes HTTP clients for the hub's port: TLS with certificates on both sides, through a proxy if needed.
+/// </summary>
+public static class HubTls
+{
+    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
+
+    /// <summary>A client for a person's commands. It accepts only the hub of the person's members file.</summary>
+    public static HttpClient CreateClient(MemberIdentity person, TimeProvider clock)
+    {
+        var own = new OwnCertificate(person);
+        var admission = new Admission(person, member => member.Role == Role.Hub, clock);
+        return CreateClient(
+            () => own.Newest.TargetCertificate, person.Members.Root, shown => admission.RefusalOf(shown) is null,
+            ProxyPlan.OfSystem);
+    }
+
+    internal static HttpClient CreateClient(
+        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy)
+    {
+        var handler = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            ConnectTimeout = ConnectPatience,
+            PooledConnectionLifetime = HospitalPort.ConnectionLifetime,
+            Proxy = new HubProxy(proxy),
+            SslOptions = new SslClientAuthenticationOptions
+            {
+                AllowTlsResume = false,
+                CertificateChainPolicy = Certificates.PolicyOf(root),
+                LocalCertificateSelectionCallback = (_, _, _, _, _) => own(),
+                RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 hub && isHub(hub),
+            },
+        };
+        return new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+}

@@ -1,0 +1,143 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using FedActors.Actors.Configuration;
+using FedActors.Actors.Membership;
+using FedActors.Core.Faults;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>
+/// Sends requests for the office to the hub, and fetches members files from it. Both are public and signed. So any hub
+/// certificate from the office is good enough here, and a member can learn that the hub has a new key.
+/// </summary>
+public sealed class MembershipClient : IDisposable
+{
+    private const int LongestAnswer = 16 << 20;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    private readonly HttpClient _http;
+    private readonly TimeProvider _clock;
+
+    /// <summary>A client for an admitted member.</summary>
+    public MembershipClient(MemberIdentity identity, ProxyPlan proxy, TimeProvider clock)
+        : this(ShowCertificate(identity), identity.Members.Root, proxy, clock)
+    {
+    }
+
+    private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyPlan proxy, TimeProvider clock)
+    {
+        _clock = clock;
+        _http = HubTls.CreateClient(own, root, IsHub, proxy);
+        _http.Timeout = Patience;
+        _http.MaxResponseContentBufferSize = LongestAnswer;
+
+        bool IsHub(X509Certificate2 shown) =>
+            Certificates.FaultOf(shown, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
+    }
+
+    /// <summary>
+    /// Sends the request of a member that waits for admission. If the office has granted it, stores the members file.
+    /// </summary>
+    /// <param name="hubs">Empty for the addresses in the invitation.</param>
+    /// <returns>Whether the member is admitted now.</returns>
+    /// <exception cref="FaultException">FA-7101, exit code 5: the hub cannot be reached. FA-7204: the invitation is
+    /// used. FA-7013: the hub's members file is forged.</exception>
+    public static async Task<bool> JoinAsync(
+        IdentityFolder folder, IReadOnlyList<HostPort> hubs, ProxyPlan proxy, TimeProvider clock,
+        CancellationToken cancel)
+    {
+        if (folder.ReadMembers() is { } imported)
+            folder.FinishJoining(imported);
+        if (!folder.IsWaiting)
+            return true;
+        var invitation = folder.ReadInvitation();
+        using var certificate = invitation.LoadCertificate();
+        using var root = Certificates.Parse(invitation.Root);
+        using var client = new MembershipClient(() => certificate, root, proxy, clock);
+        var request = MembershipJson.Write(folder.ReadRequest());
+        if (await client.AskAsync(hubs.Count > 0 ? hubs : invitation.Hubs, "join", request, cancel) is { } file)
+            folder.Import(file, "the hub's answer");
+        return !folder.IsWaiting;
+    }
+
+    /// <summary>Fetches and accepts the members file of the first node that answers, if that file is newer.</summary>
+    /// <exception cref="FaultException">FA-7101, or as <see cref="MemberIdentity.Accept"/>.</exception>
+    public async Task RefreshAsync(MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancel)
+    {
+        if (await AskAsync(hubs, $"members?after={identity.Roster.Version}", body: null, cancel) is { } file)
+            identity.Accept(file, "the hub's answer");
+    }
+
+    /// <summary>Asks for a new certificate if the member's certificate expires soon.</summary>
+    /// <exception cref="FaultException">FA-7101.</exception>
+    public async Task RenewAsync(MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancel)
+    {
+        if (identity.CreateRenewal(_clock.GetUtcNow()) is { } request)
+            await AskAsync(hubs, "join", MembershipJson.Write(request), cancel);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _http.Dispose();
+
+    private static Func<X509Certificate2> ShowCertificate(MemberIdentity identity)
+    {
+        var own = new OwnCertificate(identity);
+        return () => own.Newest.TargetCertificate;
+    }
+
+    // Returns a members file, or null if the hub has none for this member.
+    private async Task<byte[]?> AskAsync(
+        IReadOnlyList<HostPort> hubs, string path, byte[]? body, CancellationToken cancel)
+    {
+        var reason = "";
+        foreach (var hub in hubs)
+        {
+            using var request = new HttpRequestMessage(
+                body is null ? HttpMethod.Get : HttpMethod.Post, $"https://{hub}/v1/{path}");
+            if (body is not null)
+                request.Content = new ByteArrayContent(body);
+            try
+            {
+                using var response = await _http.SendAsync(request, cancel);
+                if (response.StatusCode == HttpStatusCode.OK)
+                    return await response.Content.ReadAsByteArrayAsync(cancel);
+                if (response.IsSuccessStatusCode)
+                    return null;
+                if (response.StatusCode == HttpStatusCode.Conflict)
+                    throw InvitationIsUsed(hub);
+                reason = $"The hub answers with the HTTP status {(int)response.StatusCode}.";
+            }
+            catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ProxyAuthenticationRequired)
+            {
+                throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.ProxyLoginNeeded,
+                    "The proxy demands a login, or refuses the one it got.", $"{hub}",
+                    "A hospital sets node.hospital.proxy.user and password-file. A person sets HTTPS_PROXY."));
+            }
+            catch (HttpRequestException e)
+            {
+                reason = Explain(e);
+            }
+            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+            {
+                reason = "The hub does not answer in time.";
+            }
+        }
+        throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.HubUnreachable, reason,
+            string.Join(", ", hubs), "Check that the hub runs, and that firewall and proxy allow this address."));
+    }
+
+    // The exception's own message can hold the proxy's password.
+    private static string Explain(HttpRequestException failure) => failure.HttpRequestError switch
+    {
+        HttpRequestError.ProxyTunnelError => "The proxy does not connect to the hub.",
+        HttpRequestError.NameResolutionError => "This machine finds no address for the hub or its proxy.",
+        HttpRequestError.ConnectionError => "Neither the hub nor a proxy accepts the connection.",
+        HttpRequestError.SecureConnectionError => "The server does not show a valid certificate of this hub.",
+        _ => "The hub ended the connection. It does so if a certificate or an invitation is revoked or has expired.",
+    };
+
+    private static FaultException InvitationIsUsed(HostPort hub) => new(ExitCode.Refused, new Fault(
+        FaultNumber.InvitationUsedTwice, "Another key has already used this invitation.", $"{hub}",
+        "If you did not join with it before, it was stolen: call the federation's office now. Ask for a new one."));
+}

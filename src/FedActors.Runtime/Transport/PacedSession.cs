@@ -1,0 +1,66 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+using FedActors.Core.Identity;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>
+/// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed
+/// pieces. Otherwise a long vector would delay the cluster's heartbeats, which use the same connection.
+/// </summary>
+internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRef self)
+{
+    private const int WindowPieces = 32;
+    private const int PulseEvery = 8;
+
+    private readonly Queue<SessionProtocol.Envelope> _due = new();
+    private long _heardThere;
+    private long _pulsed;
+
+    public void Say(long conversation, IWireMessage message)
+    {
+        var pieces = message is SupervisionProtocol.IControlMessage control
+            ? end.Seal(conversation, ControlSerializer.Manifest, ControlSerializer.Write(control))
+            : WireSerializer.Seal(end, conversation, message);
+        foreach (var piece in pieces)
+            _due.Enqueue(piece);
+        Flow();
+    }
+
+    public SessionStep Open(SessionProtocol.Envelope piece)
+    {
+        var step = end.Open(piece);
+        if (end.Heard - _pulsed >= PulseEvery)
+            Pulse();
+        return step;
+    }
+
+    /// <summary>Reads a message from the other node.</summary>
+    /// <param name="reason">Why it cannot be read.</param>
+    public static bool TryRead(
+        SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason) =>
+        whole.Manifest == ControlSerializer.Manifest
+            ? ControlSerializer.TryRead(whole.Bytes, out message, out reason)
+            : WireSerializer.TryRead(whole.Manifest, whole.Bytes, out message, out reason);
+
+    /// <summary>Confirms the received pieces. Not signed: a forged pulse can only speed up the sender.</summary>
+    public void Pulse()
+    {
+        _pulsed = end.Heard;
+        peer.Tell(new SessionProtocol.Pulse(end.Heard), self);
+    }
+
+    public void Heard(SessionProtocol.Pulse pulse)
+    {
+        _heardThere = Math.Max(_heardThere, pulse.Heard);
+        Flow();
+    }
+
+    private void Flow()
+    {
+        while (_due.TryPeek(out var next) && next.Number <= _heardThere + WindowPieces)
+            peer.Tell(_due.Dequeue(), self);
+    }
+}

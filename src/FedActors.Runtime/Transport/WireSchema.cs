@@ -1,0 +1,29 @@
+using FedActors.Actors.Storage;
+using static FedActors.Actors.Storage.RecordSchema;
+using static FedActors.Actors.Transport.SessionProtocol;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>Every record that may cross between two nodes.</summary>
+internal static class WireSchema
+{
+    public static RecordSchema Records { get; } = new(
+    [
+        Message<Hello>("hello/1", "Hospital", "Nonce", "Version", "Protocol"),
+        Message<VersionRefused>("version-refused/1", "Protocol"),
+        Message<Challenge>("challenge/1",
+            "Hospital", "Nonce", "HubNonce", "Signature", "Epoch", "At", "Version", "MembersVersion", "Protocol"),
+        Message<Envelope>("envelope/1",
+            "Session", "Hospital", "IsUp", "Number", "Conversation", "Manifest", "Part", "Parts", "Bytes", "Signature"),
+        Message<Attach>("attach/1", "Nonce"),
+        Message<Posted>("posted/1", "Hospital", "Messages"),
+        Message<Heard>("heard/1", "Number"),
+        Message<MailWanted>("mail-wanted/1", "Hospital", "Session", "Heard", "Wait", "Signature", "Version"),
+        Message<Mail>("mail/1", "Messages", "MembersVersion"),
+        Message<Broken>("broken/1", "Session"),
+        Message<NotLeading>("not-leading/1", "Leader"),
+        Message<Pulse>("pulse/1", "Heard"),
+
+        .. CoreRecords.Lines,
+    ]);
+}

@@ -1,0 +1,100 @@
+using System.Collections.Frozen;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using System.Runtime.Serialization;
+using Akka.Actor;
+using Akka.Serialization;
+using FedActors.Core.Identity;
+using FedActors.Core.SecureAggregation;
+using Google.Protobuf;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>
+/// Serializes the messages between a federation's nodes as Protobuf. Handles only the records in
+/// <see cref="WireSchema"/>. Refuses a message that does not fit a frame: Akka would drop it with a log line at the
+/// sender, and the receiver would wait. Only messages of the session protocol are read from the network. All others
+/// travel in signed envelopes, so a peer can only talk to the actor at the end of its session.
+/// </summary>
+public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+{
+    /// <summary>The largest message that is sent in a single frame, in bytes.</summary>
+    public const int FrameBytes = 120_000;
+
+    private static readonly FrozenSet<Type> Bare =
+    [
+        typeof(SessionProtocol.Hello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted),
+        typeof(SessionProtocol.Heard), typeof(SessionProtocol.VersionRefused),
+        typeof(SessionProtocol.MailWanted), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
+        typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Pulse),
+    ];
+
+    // The hub sends the same long lists of keys and signatures to all hospitals. It encodes and stores them once.
+    private static readonly ConditionalWeakTable<IWireMessage, byte[]> Encoded = [];
+
+    public override int Identifier => 4103;
+
+    public override string Manifest(object o) => ManifestOf(o);
+
+    public override byte[] ToBinary(object obj)
+    {
+        var bytes = Write(obj);
+        return bytes.Length <= FrameBytes
+            ? bytes
+            : throw new SerializationException(
+                $"{obj.GetType().Name} has {bytes.Length} bytes, too many for one frame. Send it in pieces.");
+    }
+
+    public override object FromBinary(byte[] bytes, string manifest) =>
+        WireSchema.Records.Find(manifest) is { } codec && Bare.Contains(codec.Type)
+            ? Read(manifest, bytes)
+            : throw new SerializationException($"'{manifest}' is not accepted outside an envelope.");
+
+    /// <exception cref="SerializationException">The schema does not list the message.</exception>
+    public static string ManifestOf(object message) => WireSchema.Records.Of(message).Manifest;
+
+    /// <summary>The message's bytes, of any length.</summary>
+    /// <exception cref="SerializationException">The schema does not list the message.</exception>
+    public static byte[] Write(object message) => WireSchema.Records.Of(message).Codec.ToBytes(message);
+
+    /// <summary>The message in signed pieces, to be sent in this order.</summary>
+    /// <exception cref="SerializationException">The schema does not list the message.</exception>
+    public static IReadOnlyList<SessionProtocol.Envelope> Seal(
+        SessionEndpoint end, long conversation, IWireMessage message) =>
+        end.Seal(conversation, ManifestOf(message),
+            message is SecureAggregationProtocol.FromCoordinator ? Encoded.GetValue(message, Write) : Write(message));
+
+    /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what
+    /// the manifest says.</exception>
+    public static IWireMessage Read(string manifest, byte[] bytes)
+    {
+        var codec = WireSchema.Records.Find(manifest)
+            ?? throw new SerializationException($"No message is named '{manifest}'.");
+        try
+        {
+            return (IWireMessage)codec.Read(new CodedInputStream(bytes));
+        }
+        catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException or OverflowException)
+        {
+            throw new SerializationException($"The bytes are not a valid '{manifest}'.", e);
+        }
+    }
+
+    /// <summary>Like <see cref="Read"/>, but returns false if a peer sent invalid bytes.</summary>
+    /// <param name="reason">Why they cannot be read.</param>
+    public static bool TryRead(
+        string manifest, byte[] bytes, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason)
+    {
+        try
+        {
+            (message, reason) = (Read(manifest, bytes), null);
+            return true;
+        }
+        catch (SerializationException e)
+        {
+            (message, reason) = (null, e.Message);
+            return false;
+        }
+    }
+}

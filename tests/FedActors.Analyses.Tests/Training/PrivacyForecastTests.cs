@@ -1,0 +1,86 @@
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Analyses.Tests.Training;
+
+public sealed class PrivacyForecastTests
+{
+    private static readonly JobSize Size = new(Hospitals: 10, Patients: 1000, Parameters: 25);
+    private static readonly JobPlan Plan = new(
+        "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
+        new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0),
+        new CohortRules(8, 1, TimeSpan.FromMinutes(1), [], 0, 1),
+        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
+        new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: 2, SamplingRate: 0.1),
+        new EvaluationPlan(1, Metric.Auroc));
+
+    [Test]
+    public void Signal_and_noise_are_those_of_one_step_over_all_hospitals()
+    {
+        // 100 patients of clip 1 against ten noises of 2 in 25 coordinates each: 100 / (2 * 5 * sqrt(10)).
+        Assert.That(PrivacyForecast.Of(Plan, Size).SignalToNoise, Is.EqualTo(100 / (10 * Math.Sqrt(10))).Within(1e-12));
+
+        var shared = Plan with
+        {
+            Privacy = Plan.Privacy with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 9 },
+        };
+        // Eight shares make up the full noise, and the sum contains ten.
+        Assert.That(PrivacyForecast.Of(shared, Size).SignalToNoise,
+            Is.EqualTo(100 / (10 * Math.Sqrt(10 / 8.0))).Within(1e-12));
+    }
+
+    [Test]
+    public void A_round_with_too_few_hospitals_left_has_no_sum()
+    {
+        var dropouts = PrivacyForecast.Of(Plan, Size).Dropouts;
+        Assert.That(dropouts.Select(dropout => dropout.Hospitals), Is.EqualTo(new[] { 9, 8, 7 }));
+        Assert.That(dropouts.Select(dropout => dropout.SignalToNoise is null),
+            Is.EqualTo(new[] { false, false, true }));
+    }
+
+    [Test]
+    public void A_secure_sum_needs_its_quorum_even_if_the_job_allows_fewer_hospitals()
+    {
+        var plan = Plan with
+        {
+            Cohort = Plan.Cohort with { Minimum = 3 },
+            SecureAggregation = Plan.SecureAggregation with { Enabled = true },
+        };
+        Assert.That(PrivacyForecast.Of(plan, Size with { Hospitals = 5 }).Dropouts
+            .Select(dropout => (dropout.Hospitals, dropout.SignalToNoise is null)),
+            Is.EqualTo(new[] { (4, false), (4, false), (3, true) }));
+    }
+
+    [Test]
+    public void The_forecast_says_how_much_more_noise_would_allow_more_dropouts()
+    {
+        var shared = Plan with
+        {
+            Cohort = Plan.Cohort with { Minimum = 3 },
+            Privacy = Plan.Privacy with
+            {
+                Mode = PrivacyMode.PatientDistributed,
+                MinimumSurvivors = 9,
+                AssumedColluders = 1
+            },
+        };
+        // Eight honest shares now, seven among eight hospitals, six among seven.
+        Assert.That(PrivacyForecast.Of(shared, Size).Dropouts.Select(dropout => dropout.MoreNoise),
+            Is.EqualTo(new double?[] { null, Math.Sqrt(8 / 7.0), Math.Sqrt(8 / 6.0) }));
+        Assert.That(PrivacyForecast.Of(Plan, Size).Dropouts.Select(dropout => dropout.MoreNoise), Is.All.Null);
+    }
+
+    [Test]
+    public void Epsilon_grows_to_the_enforced_value_and_the_shown_value_does_not_exceed_it()
+    {
+        var forecast = PrivacyForecast.Of(Plan, null);
+        Assert.That(forecast.Course.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));
+        Assert.That(forecast.Course.Select(point => point.Epsilon), Is.Ordered);
+        Assert.That(forecast.Course[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));
+        Assert.That(forecast.Shown, Is.LessThanOrEqualTo(forecast.Enforced.Epsilon));
+        Assert.That((forecast.SignalToNoise, forecast.Dropouts.IsEmpty), Is.EqualTo(((double?)null, true)));
+        Assert.That(forecast.Found, Is.InRange(0.01, 0.1));
+        Assert.That(forecast.Meaning(PrivacyMode.PatientLocal),
+            Does.Contain("1 in 100").And.Contain("patients who did"));
+    }
+}

@@ -1,0 +1,223 @@
+using FedActors.Actors.Configuration;
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+using FedActors.Data.Programs;
+using FedActors.Simulation;
+
+namespace FedActors.Client.Tests.JobFiles;
+
+/// <summary>Jobs in which the hospitals' own program trains the model.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ExternalJobTests : IDisposable
+{
+    private static readonly ModelLayout Layout =
+        ModelLayout.Of(["conv.weight 2x1x3x3", "conv.bias 2", "scale 1"], OutcomeKind.Binary, 1) with
+        {
+            Element = ElementType.Float32,
+        };
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    private readonly double[] _weights = [.. Enumerable.Range(0, Layout.Length).Select(i => i / 4.0)];
+
+    public ExternalJobTests()
+    {
+        File.WriteAllText(Path.Combine(_folder, "train.py"), "print()");
+        using var file = File.Create(Path.Combine(_folder, "start.safetensors"));
+        Safetensors.Write(file, Layout, GlobalModel.Of(_weights, element: ElementType.Float32).ParameterBytes().Span);
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public void The_start_weights_say_which_tensors_the_model_has()
+    {
+        var plan = Read(JobText());
+
+        Assert.That(plan.Model.Layout.Tensors, Is.EqualTo(Layout.Tensors).Using<ModelTensor>(
+            (a, b) => (a.Name, a.Offset, a.Length) == (b.Name, b.Offset, b.Length) && a.Shape.SequenceEqual(b.Shape)));
+        Assert.That(plan.Model.Element, Is.EqualTo(ElementType.Float32));
+        Assert.That(plan.Start, Is.EqualTo(GlobalModel.Of(_weights, element: ElementType.Float32).Hash));
+    }
+
+    [Test]
+    public void A_hub_gets_everything_that_the_jobs_files_contain()
+    {
+        var submission = JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf);
+        Directory.Delete(_folder, recursive: true);
+        Directory.CreateDirectory(_folder);
+        var plan = FederationJob.Parse(submission.Text, "job.conf");
+
+        Assert.That(submission.Start!.Parameters.ToArray(), Is.EqualTo(_weights));
+        Assert.That(plan.Start, Is.EqualTo(submission.Start.Hash));
+        Assert.That(plan.Model.Layout.Lines, Is.EqualTo(Layout.Lines));
+        Assert.That(plan.Model.Program, Has.Length.EqualTo(64), "the version of the program");
+    }
+
+    [Test]
+    public void A_job_names_its_running_statistics_by_patterns()
+    {
+        var layout = Read(JobText("model.statistics = [\"*.bias\"]")).Model.Layout;
+
+        Assert.That(layout.Tensors.Single(tensor => tensor.IsStatistic).Name, Is.EqualTo("conv.bias"));
+    }
+
+    [Test]
+    public void The_ring_of_a_program_has_32_bits_once_its_patients_are_counted()
+    {
+        var plan = Read(JobText());
+
+        Assert.That(PatientTotal.IsMissing(plan));
+        Assert.That(RoundCode.ChooseRingBits(plan with { Patients = 60 }, parties: 3), Is.EqualTo(32));
+        Assert.That(RoundCode.ChooseRingBits(plan with { Patients = 60 }, parties: 60), Is.EqualTo(64));
+    }
+
+    [Test]
+    public void Training_may_take_a_day_if_the_job_does_not_say_otherwise()
+    {
+        Assert.That(Read(JobText()).Cohort.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
+        Assert.That(Read(JobText("cohort.deadline = 5m")).Cohort.Deadline, Is.EqualTo(TimeSpan.FromMinutes(5)));
+    }
+
+    [Test]
+    public void The_error_for_missing_start_weights_explains_how_to_make_them()
+    {
+        File.Delete(PathOf("start.safetensors"));
+
+        Assert.That(() => Read(JobText()), Throws.InstanceOf<FaultException>().With.Message.Contains("python3 train.py")
+            .And.Message.Contains("job.model.start"));
+    }
+
+    [Test]
+    public void Simulating_a_submitted_job_asks_for_the_file_with_the_start_weights()
+    {
+        var submitted = JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf).Text;
+        File.WriteAllText(PathOf("hub.conf"), $"{JobText()}\n{submitted}");
+        var options = new SimulationOptions(PathOf("hub.conf"), null, PathOf("out"), [], Fresh: false);
+
+        Assert.That(() => SimulatedJob.Load(options, CancellationToken.None),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("job.model.start"));
+    }
+
+    [TestCase("training.algorithm = scaffold", "training.algorithm")]
+    [TestCase("training.algorithm = fedprox", "training.algorithm")]
+    [TestCase("training.algorithm = newton", "training.algorithm")]
+    public void Algorithms_that_change_the_steps_of_the_training_are_refused(string keys, string where) =>
+        Assert.That(() => Read(JobText(keys)), Throws.InstanceOf<FaultException>().With.Message.Contains(where));
+
+    [Test]
+    public void The_settings_keep_their_keys_and_types_on_the_way_to_the_hub()
+    {
+        var text = JobText("model.settings { learning-rate = 5e-3, Epochs = 2, gain = 1.0, flip = on, loss = dice_ce }");
+
+        var plan = FederationJob.Parse(JobSubmission.Of(text, PathOf("job.conf"), ProgramFiles.DigestOf).Text, "job");
+
+        var settings = ProgramSetting.ToJson(plan.Model.Settings);
+        Assert.That(settings["Epochs"]!.ToJsonString(), Is.EqualTo("2"));
+        Assert.That(settings["gain"]!.ToJsonString(), Does.StartWith("1.0"));
+        Assert.That((double)settings["learning-rate"]!, Is.EqualTo(0.005));
+        Assert.That((bool)settings["flip"]!);
+        Assert.That((string?)settings["loss"], Is.EqualTo("dice_ce"));
+    }
+
+    [Test]
+    public void The_command_line_changes_one_setting_and_so_the_hash_of_the_plan()
+    {
+        var text = JobText("model.settings { epochs = 2, rate = 0.1 }");
+
+        var changed = JobFile.Of(text, PathOf("job.conf"), [new("job.model.settings.rate", "0.2")]).ReadOrThrow();
+
+        Assert.That(changed.Model.Settings, Is.EqualTo(new[] { "epochs=2", "rate=0.2" }));
+        Assert.That(PlanHash.Of(changed), Is.Not.EqualTo(PlanHash.Of(Read(text))));
+    }
+
+    [TestCase("path = \"/etc/passwd\"")]
+    [TestCase("code = \"exec(x)\"")]
+    [TestCase("rate = 1e999")]
+    [TestCase("widths = [16, 32]")]
+    [TestCase("optimizer { name = adam }")]
+    [TestCase("\"a=b\" = 1")]
+    public void A_setting_is_a_number_a_boolean_or_a_short_name(string setting) =>
+        Assert.That(() => Read(JobText($"model.settings {{ {setting} }}")),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("job.model.settings."));
+
+    [TestCase(1, "../other", false)]
+    [TestCase(ProgramSetting.MostSettings + 1, "1", false)]
+    [TestCase(ProgramSetting.MostSettings, "1", true)]
+    public void A_hospital_checks_the_settings_in_the_hubs_plan_again(int count, string value, bool isAccepted)
+    {
+        var plan = Read(JobText());
+        var model = plan.Model with { Settings = [.. Enumerable.Range(0, count).Select(i => $"s{i}={value}")] };
+
+        Assert.That(PlanRules.FaultOf(plan with { Model = model }) is null, Is.EqualTo(isAccepted));
+    }
+
+    [Test]
+    public void A_key_that_the_program_never_gets_is_refused_with_the_advice_to_use_settings(
+        [Values("learning-rate", "local-steps", "batch-size", "l2")] string key) =>
+        Assert.That(() => Read(JobText($"training.{key} = 1")),
+            Throws.InstanceOf<FaultException>().With.Message.Contains("model.settings"));
+
+    // Both files can be read, so only a hub that leaves them closed refuses the job.
+    [TestCase("", "job.model.start")]
+    [TestCase("dictionary = d.conf", "job.dictionary")]
+    public void A_hub_opens_no_file_that_a_submitted_job_names(string keys, string where)
+    {
+        File.WriteAllText(PathOf("d.conf"), "dictionary { sick.type = boolean }");
+        var text = JobText($"{keys}\nmodel.sha256 = \"{new string('a', 64)}\"");
+
+        var fault = Assert.Throws<FaultException>(() => FederationJob.Parse(text, PathOf("job.conf")))!.Faults[0];
+
+        Assert.That(fault.What, Does.Contain("reads no files"));
+        Assert.That(fault.Where, Does.EndWith(where));
+    }
+
+    [TestCase("OMP_NUM_THREADS", true)]
+    [TestCase("FEDACTORS_TRAINER", false)]
+    [TestCase("CUDA_VISIBLE_DEVICES", false)]
+    [TestCase("two-words", false)]
+    public void A_trainer_gets_any_variable_that_the_node_does_not_set_itself(string name, bool isAccepted)
+    {
+        var faults = new List<Fault>();
+        var file = JobFile.Of(JobText($"data.trainer.environment.{name} = 2"), PathOf("job.conf"), []);
+
+        var program = file.ReadTrainer("chest", faults)!;
+
+        Assert.That((program.Environment[name], faults.Count == 0), Is.EqualTo(("2", isAccepted)));
+    }
+
+    [Test]
+    public void An_approved_version_needs_files_that_it_can_identify()
+    {
+        var faults = new List<Fault>();
+        var keys = $"data.trainer {{ files = [], sha256 = [\"{new string('a', 64)}\"] }}";
+
+        JobFile.Of(JobText(keys), PathOf("job.conf"), []).ReadTrainer("chest", faults);
+
+        Assert.That(faults.Single().What, Does.Contain("has no files"));
+    }
+
+    private string PathOf(string name) => Path.Combine(_folder, name);
+
+    private static string JobText(string keys = "") => $$"""
+        job {
+          name = chest
+          model { kind = external, trainer = chest, start = start.safetensors }
+          target = sick
+          dataset = ward, dictionary { sick.type = boolean }
+          {{keys}}
+          data {
+            query = "SELECT * FROM 'patients.csv'"
+            trainer { command = [python3, train.py] }
+          }
+        }
+        """;
+
+    private JobPlan Read(string text)
+    {
+        var faults = new List<Fault>();
+        var plan = JobFile.Of(text, PathOf("job.conf"), []).Read(faults);
+        return faults.Count == 0 ? plan : throw new FaultException(faults);
+    }
+}

@@ -1,0 +1,29 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+
+namespace FedActors.Hospital.Tests.Agent;
+
+/// <summary>A release record in memory, whose disk a test can fill.</summary>
+internal sealed class MemoryReleases : IReleaseRecord
+{
+    public List<ReleaseEntry> Entries { get; } = [];
+
+    public bool IsFull { get; set; }
+
+    public bool IsDamaged { get; set; }
+
+    public void Check()
+    {
+        if (IsDamaged)
+            throw new FaultException(new Fault(FaultNumber.ReleaseRecordDamaged, "A test.", "/secret/path", ""));
+    }
+
+    public Digest Append(ReleaseEntry entry)
+    {
+        if (IsFull)
+            throw new FaultException(new Fault(FaultNumber.ReleaseNotRecorded, "A test.", "/secret/path", ""));
+        Entries.Add(entry);
+        return Digest.Of([(byte)Entries.Count]);
+    }
+}

@@ -1,0 +1,97 @@
+using FedActors.Core.Aggregation;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Rounds;
+using FedActors.Core.Tests.Simulator;
+
+namespace FedActors.Hospital.Tests.Agent;
+
+/// <summary>No vector leaves a hospital without its entry in the release record.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ReleaseTests : IDisposable
+{
+    private readonly MadeUpStudy _study = new(Scenario.Name(4));
+    private readonly MemoryReleases _releases = new();
+    private readonly HospitalSite _site;
+
+    public ReleaseTests()
+    {
+        var hospital = Scenario.Name(1)[0];
+        _site = new HospitalSite(hospital, Data: new MadeUpData(hospital)) { Releases = _releases };
+    }
+
+    public void Dispose() => _study.Dispose();
+
+    [Test]
+    public async Task An_update_has_its_entry_when_the_trainer_hands_it_over()
+    {
+        var trained = (JobTrainer.Trained)await RunAsync(CreateTask(Scenario.Train("heparin.fit", secure: true)));
+
+        var entry = _releases.Entries.Single();
+        Assert.That((entry.Person, entry.Study, entry.Job), Is.EqualTo(("ada", "heparin", "fit")));
+        Assert.That((entry.Round, entry.Attempt, entry.Step), Is.EqualTo((1, 2, "train")));
+        Assert.That((entry.Secure, entry.Noise, entry.Epsilon), Is.EqualTo((true, "off", (double?)null)));
+        Assert.That(entry.Snapshot, Is.EqualTo($"{_study.Permit.Snapshot}"));
+        Assert.That(entry.Bytes, Is.EqualTo(trained.Update.Length));
+        Assert.That(entry.Partners, Is.EqualTo((string[])["h2", "h3", "h4"]));
+    }
+
+    [Test]
+    public void An_entry_with_noise_has_the_jobs_epsilon_rounded_up()
+    {
+        var task = CreateTask(Scenario.Noisy("own-noise", secure: true));
+
+        var entry = ReleaseEntry.DescribeVector(_site.Hospital, task, bytes: 8);
+
+        var exact = JobPrivacy.Terms(task.Offer.Plan, 4).Cost.Epsilon;
+        Assert.That(entry.Epsilon, Is.InRange(exact, exact * 1.001));
+        Assert.That(entry.Noise, Is.EqualTo("patient-local"));
+    }
+
+    [Test]
+    public async Task A_question_gets_no_entry_and_is_refused_if_the_record_is_damaged()
+    {
+        var task = CreateTask(Scenario.Train("job", secure: true));
+        task = task with { Offer = task.Offer with { AsksOnly = true } };
+        Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.Ready>());
+        Assert.That(_releases.Entries, Is.Empty);
+
+        _releases.IsDamaged = true;
+
+        Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.NotRecorded>());
+    }
+
+    [Test]
+    public async Task With_a_full_disk_the_hub_gets_the_reason_and_no_update()
+    {
+        _releases.IsFull = true;
+        var offered = CreateTask(Scenario.Train("job", secure: false));
+        var models = new ModelCaches();
+        models.Open("job").Add(offered.Round.State);
+        using var machine = new HospitalMachine(_site, models);
+        var task = ListMessages(machine, offered.Offer).OfType<JobTrainer.Train>().Single();
+
+        var declined = (RoundProtocol.Declined)ListMessages(machine, await RunAsync(task)).Single();
+
+        Assert.That(declined.Number, Is.EqualTo(FaultNumber.ReleaseNotRecorded));
+        Assert.That(declined.Detail, Does.StartWith("FA-8200").And.Not.Contain("/secret/path"));
+    }
+
+    private static IEnumerable<object> ListMessages(HospitalMachine machine, object input) => machine
+        .Handle(input, Peer.Parent, DateTimeOffset.UnixEpoch).Effects.OfType<Effect.Send>()
+        .Select(send => send.Message);
+
+    private async Task<JobTrainer.Result> RunAsync(JobTrainer.Train task) =>
+        await new JobTrainer(_site, _ => { }).RunAsync(task);
+
+    private JobTrainer.Train CreateTask(JobPlan plan)
+    {
+        var run = new AnalysisRun(plan, TrainingRounds.Alone(plan));
+        var round = run.PlanRound(run.Start(GlobalModel.None), Scenario.Name(4));
+        var offer = new RoundProtocol.RoundOffered(
+            new RoundId(plan.Name, 1, 2), plan, PlanHash.Of(plan), round.State.Weights.Hash, round.Cohort);
+        return new JobTrainer.Train(offer, round, default) { Permit = _study.Permit };
+    }
+}

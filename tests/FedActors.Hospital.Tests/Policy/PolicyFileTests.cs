@@ -1,0 +1,113 @@
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Hospital.Tests.Policy;
+
+public sealed class PolicyFileTests
+{
+    private const string Least = "scope = ward, nominal-patients = 2000";
+
+    private string _file = "";
+
+    [SetUp]
+    public void MakeFile() => _file = Path.GetTempFileName();
+
+    [TearDown]
+    public void RemoveFile() => File.Delete(_file);
+
+    [Test]
+    public void A_minimal_policy_gets_strict_defaults()
+    {
+        var policy = Read(Least);
+        Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
+            "ward", WithoutNoise.Refuse, [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
+            new CompositionRule(null, 0), 2000, 3, 0, 0.5, 1,
+            2000, 3, 1, SecureAggregationRequired: true)));
+        Assert.That(policy.Modes, Is.EqualTo(new[] { PrivacyMode.PatientLocal }));
+    }
+
+    [Test]
+    public void An_old_key_is_named_with_the_new_one()
+    {
+        var refused = Assert.Throws<FaultException>(() => Read($"{Least}, privacy-required = off"))!;
+        Assert.That(refused.Faults.Single().Fix, Does.Contain("without-noise").And.Contain("any-hospitals"));
+    }
+
+    [Test]
+    public void Every_sample_keeps_the_limits_of_a_policy_that_only_allows_training_without_noise()
+    {
+        var samples = Directory.GetFiles(
+            Path.Combine(SampleData.Repository, "samples"), "job.conf", SearchOption.AllDirectories);
+        var limits = Read($"{Least}, training-without-noise = allow").Updates!;
+        Assert.That(samples, Has.Length.GreaterThan(4));
+        foreach (var sample in samples)
+        {
+            var faults = new List<Fault>();
+            var plan = JobFile.Open(sample, []).Read(faults);
+            Assert.That(faults, Is.Empty);
+            // A simulation reads the inputs and counts the patients. No sample has more inputs, or fewer patients.
+            plan = plan with
+            {
+                Patients = 100,
+                Model = plan.Model with { Features = [.. Enumerable.Range(0, 40).Select(i => $"x{i}")] },
+            };
+            Assert.That(PolicyRules.Check(limits, plan).Where(verdict => verdict.Refusal is not null),
+                Is.Empty, sample);
+        }
+    }
+
+    [Test]
+    public void A_fixed_Renyi_order_uses_the_lifetime_delta() =>
+        Assert.That(Read($"{Least}, composition = renyi, renyi-order = 8").Rule,
+            Is.EqualTo(new CompositionRule(8, 1e-5)));
+
+    [TestCase("scope = ward", "FA-1006", "policy.nominal-patients")]
+    [TestCase("nominal-patients = 2000", "FA-1006", "policy.scope")]
+    [TestCase(Least + ", epsilon-lifetime = 0", "FA-6001", "policy.epsilon-lifetime")]
+    [TestCase(Least + ", delta-per-job = 2", "FA-6002", "policy.delta-per-job")]
+    [TestCase(Least + ", epsilon-per-job = 5", "FA-6035", "policy.epsilon-per-job")]
+    [TestCase(Least + ", delta-per-job = 1e-4", "FA-6035", "policy.delta-per-job")]
+    [TestCase(Least + ", delta-lifetime = 1e-3", "FA-6002", "policy.delta-lifetime")]
+    [TestCase(Least + ", modes = [local]", "FA-1007", "policy.modes")]
+    [TestCase(Least + ", modes = []", "FA-6035", "policy.modes")]
+    [TestCase(Least + ", modes = [patient-distributed], assumed-colluders = 3", "FA-6035", "policy.assumed-colluders")]
+    [TestCase(Least + ", maximum-sampling-rate = 2", "FA-6003", "policy.maximum-sampling-rate")]
+    [TestCase(Least + ", minimum-noise-multiplier = 0", "FA-6004", "policy.minimum-noise-multiplier")]
+    [TestCase(Least + ", composition = advanced", "FA-1007", "policy.composition")]
+    [TestCase(Least + ", renyi-order = 1", "FA-1005", "policy.renyi-order")]
+    [TestCase(Least + ", without-nose = refuse", "FA-1003", "policy.without-nose")]
+    [TestCase(Least + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
+    [TestCase(Least + ", without-noise = \"\"", "FA-1007", "policy.without-noise")]
+    [TestCase(Least + ", without-noise = off", "FA-1007", "policy.without-noise")]
+    [TestCase(Least + ", algorithms = [fedavg; sgd]", "FA-1007", "policy.algorithms")]
+    public void A_policy_with_a_fault_is_refused(string body, string code, string path)
+    {
+        var refused = Assert.Throws<FaultException>(() => Read(body))!;
+        Assert.That(refused.Faults.Select(fault => fault.Code), Does.Contain(code), refused.Message);
+        Assert.That(refused.Faults.Single(fault => fault.Code == code).Where, Is.EqualTo($"{_file}: {path}"));
+        Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.BadInput));
+    }
+
+    [Test]
+    public void A_missing_policy_file_is_refused() =>
+        Assert.That(() => PolicyFile.Read("no/policy.conf"),
+            Throws.TypeOf<FaultException>().With.Message.Contain("FA-6034"));
+
+    [Test]
+    public void A_file_without_a_policy_section_is_refused()
+    {
+        File.WriteAllText(_file, "polcy { scope = ward }");
+        Assert.That(() => PolicyFile.Read(_file),
+            Throws.TypeOf<FaultException>().With.Message.Contain("polcy").And.Message.Contain("FA-1006"));
+    }
+
+    private HospitalPolicy Read(string body)
+    {
+        File.WriteAllText(_file, $"policy {{ {body.Replace(", ", "\n", StringComparison.Ordinal)} }}");
+        return PolicyFile.Read(_file);
+    }
+}

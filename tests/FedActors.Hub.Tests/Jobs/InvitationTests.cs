@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using CsCheck;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hub.Tests.Jobs;
+
+public sealed class InvitationTests
+{
+    private static readonly ImmutableArray<HospitalId> Members =
+        [new("a"), new("b"), new("c"), new("d"), new("e"), new("f")];
+
+    private static readonly JobPlan Plan = new(
+        "job", 7, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
+        new TrainingPlan(Algorithm.FedAvg, 20, 5, 1, null, 0),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, Attempts: 3),
+        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
+        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+
+    [Test]
+    public void All_hospitals_are_asked_because_those_that_are_away_may_come_back()
+    {
+        var ready = Ready(Ask(Plan, away: "b"));
+
+        Assert.That((ready.Cohort, ready.NeedsAll), Is.EqualTo((Members, false)));
+    }
+
+    [Test]
+    public void Under_the_strict_rule_a_round_needs_every_hospital_of_the_study()
+    {
+        var ready = Ready(Invitation.InviteStudy(Members, _ => null));
+        var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "away" : null));
+
+        Assert.That((ready.Cohort, ready.NeedsAll), Is.EqualTo((Members, true)));
+        Assert.That(blocked.Number, Is.EqualTo(FaultNumber.SameHospitalsOnly));
+        Assert.That(blocked.Reason, Does.Contain("Not there: f (away)"));
+    }
+
+    [Test]
+    public void A_job_that_waits_for_hospitals_says_how_many_it_needs_and_who_is_not_there()
+    {
+        var blocked = Blocked(Ask(Plan, "bcd"));
+
+        Assert.That(blocked.Number, Is.EqualTo(FaultNumber.TooFewHospitals));
+        Assert.That(blocked.Reason, Does.Contain("3 of 6 can take part now").And.Contain("c (away)"));
+    }
+
+    [Test]
+    public void A_required_hospital_that_is_away_is_waited_for()
+    {
+        var plan = Plan with { Cohort = Plan.Cohort with { Require = [Members[1]] } };
+
+        Assert.That(Blocked(Ask(plan, "b")).Reason, Does.Contain("among them b"));
+        Assert.That(Ask(plan, "c"), Is.InstanceOf<Invitation.Ready>());
+    }
+
+    [Test]
+    public void Without_absences_a_cohort_depends_only_on_seed_and_round_and_includes_required_hospitals()
+    {
+        var plan = Plan with { Cohort = Plan.Cohort with { Fraction = 0.5, Require = [new HospitalId("e")] } };
+
+        var drawn = Enumerable.Range(1, 50).Select(round => Ready(Ask(plan, "", round)).Cohort).ToArray();
+
+        Assert.That(drawn.Select(cohort => cohort.Length), Is.All.EqualTo(3));
+        Assert.That(drawn.All(cohort => cohort.Contains(new HospitalId("e"))), Is.True);
+        Assert.That(drawn.All(cohort => cohort.SequenceEqual(cohort.Order())), Is.True);
+        Assert.That(drawn.Select(cohort => string.Concat(cohort)).Distinct().Count(), Is.GreaterThan(3));
+        Assert.That(Ready(Ask(plan, "", 9)).Cohort, Is.EqualTo(drawn[8]));
+    }
+
+    [Test]
+    public void A_hospital_that_is_away_gives_its_place_in_a_drawn_cohort_to_one_that_is_there()
+    {
+        var plan = Plan with { Cohort = Plan.Cohort with { Fraction = 0.5 } };
+
+        foreach (var round in Enumerable.Range(1, 20))
+            Assert.That(string.Concat(Ready(Ask(plan, "ad", round)).Cohort),
+                Does.Not.Contain("a").And.Not.Contain("d"));
+    }
+
+    private static Invitation Ask(JobPlan plan, string away, int round = 1) => Invitation.Invite(plan, round, Members,
+        hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
+
+    private static Invitation.Ready Ready(Invitation invitation) => (Invitation.Ready)invitation;
+
+    private static Invitation.Blocked Blocked(Invitation invitation) => (Invitation.Blocked)invitation;
+}

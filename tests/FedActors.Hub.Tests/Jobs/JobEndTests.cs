@@ -1,0 +1,91 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Hub.Tests.Jobs;
+
+public sealed class JobEndTests
+{
+    private const int Hospitals = 10;
+
+    private static readonly JobPlan Plan = new(
+        "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
+        new TrainingPlan(Algorithm.FedAvg, 20, 5, 1, null, 0),
+        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, Attempts: 3),
+        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
+        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+
+    private static readonly int Needed = RoundCode.ChooseThresholds(Plan, Hospitals).MinSurvivors;
+
+    [Test]
+    public void A_job_ends_only_if_refusals_leave_too_few_hospitals(
+        [Values(DropReason.PrivacyRefused, DropReason.Refused)] DropReason reason)
+    {
+        var enough = Failed(Hospitals - Needed, reason);
+        var tooMany = Failed(Hospitals - Needed + 1, reason);
+
+        Assert.That(JobEnd.After(Plan, Hospitals, enough, attempts: 1), Is.Null);
+        var fault = JobEnd.After(Plan, Hospitals, tooMany, attempts: 1)!;
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.BudgetExhausted),
+            "the fault number that the hospitals report");
+        Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
+    }
+
+    [Test]
+    public void A_refusal_cannot_pose_as_an_interruption_that_the_hub_would_retry_for_ever(
+        [Values(FaultNumber.JobAborted, FaultNumber.JournalFailed)] FaultNumber claimed)
+    {
+        var failed = Failed(Hospitals, DropReason.PrivacyRefused);
+        failed = failed with { Dropped = [.. failed.Dropped.Select(drop => drop with { Number = claimed })] };
+
+        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(failed.Number));
+    }
+
+    [Test]
+    public void A_hub_that_is_behind_too_many_hospitals_is_told_how_the_training_goes_on()
+    {
+        var fault = JobEnd.After(Plan, Hospitals, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
+
+        Assert.That(fault.Number, Is.EqualTo(FaultNumber.HubBehind));
+        Assert.That(fault.Fix, Does.Contain("start-from = job"));
+        var first = Failed(Hospitals, DropReason.Ahead) with { Id = new RoundId("job", 1, 1) };
+        Assert.That(JobEnd.After(Plan, Hospitals, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
+    }
+
+    [Test]
+    public void A_round_with_silent_hospitals_is_retried_as_often_as_the_job_allows()
+    {
+        var silent = Failed(Hospitals, DropReason.Silent);
+
+        Assert.That(JobEnd.After(Plan, Hospitals, silent, attempts: 2), Is.Null);
+        var fault = JobEnd.After(Plan, Hospitals, silent, attempts: 3)!;
+        Assert.That((fault.Number, fault.Where), Is.EqualTo((FaultNumber.TooFewHospitals, "job.cohort.minimum")));
+    }
+
+    [Test]
+    public void A_required_hospital_that_is_ahead_ends_the_job_alone()
+    {
+        var one = Failed(1, DropReason.Ahead);
+        var plan = Plan with { Cohort = Plan.Cohort with { Require = [new HospitalId("h0")] } };
+
+        Assert.That(JobEnd.After(plan, Hospitals, one, attempts: 1)!.Number, Is.EqualTo(FaultNumber.HubBehind));
+    }
+
+    [Test]
+    public void A_journal_that_failed_ends_the_job_at_once()
+    {
+        var failed = new SupervisionProtocol.RoundFailed(
+            new RoundId("job", 7, 1), FaultNumber.JournalFailed, "The disk is full.", []);
+
+        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(FaultNumber.JournalFailed));
+    }
+
+    private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(
+        new RoundId("job", 7, 1), FaultNumber.TooFewHospitals, "Too few.",
+        [.. Enumerable.Range(0, dropped).Select(i =>
+            new Dropout(new HospitalId($"h{i}"), RoundPhase.Training, reason, "FA-6010: no budget.")
+            {
+                Number = FaultNumber.BudgetExhausted,
+            })]);
+}

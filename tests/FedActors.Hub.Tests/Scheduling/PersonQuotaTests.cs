@@ -1,0 +1,71 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Studies;
+
+namespace FedActors.Hub.Tests.Scheduling;
+
+public sealed class PersonQuotaTests
+{
+    private static readonly DateTimeOffset Now = new(2026, 11, 24, 12, 0, 0, TimeSpan.Zero);
+    private static readonly StudyPlan Study = MadeUpStudy.Plan([]);
+
+    private SchedulerState _state = SchedulerState.Empty;
+
+    private PersonQuota Ada => new(_state, "ada", Now);
+
+    [SetUp]
+    public void Empty() => _state = SchedulerState.Empty;
+
+    [Test]
+    public void Studies_count_only_for_their_author_and_only_for_a_month()
+    {
+        for (var i = 0; i < PersonQuota.MostStudies; i++)
+        {
+            Assert.That(Ada.Check(Study), Is.Null);
+            Apply(new SchedulerEvent.StudyProposed(Now, new SignedStudy(default, Study, "ada", default)));
+        }
+
+        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(new PersonQuota(_state, "sam", Now).Check(Study), Is.Null);
+        Assert.That(new PersonQuota(_state, "ada", Now.AddDays(PersonQuota.Days)).Check(Study), Is.Null);
+    }
+
+    [TestCase(PersonQuota.MostUnfinished, 0)]
+    [TestCase(4, PersonQuota.MostWeightBytes / 4)]
+    public void A_job_that_ends_makes_room_for_the_next_job_and_its_weights(int fitting, long bytes)
+    {
+        for (var i = 0; i < fitting; i++)
+        {
+            Assert.That(Ada.Check(Submit($"{i}", bytes: bytes)), Is.Null);
+            Apply(Submit($"{i}", bytes: bytes));
+        }
+        Assert.That(Ada.Check(Submit("next", bytes: bytes))?.Number, Is.EqualTo(FaultNumber.QuotaReached));
+
+        Apply(new SchedulerEvent.JobEnded(Now, "0", JobStage.Aborted, ""));
+
+        Assert.That(Ada.Check(Submit("next", bytes: bytes)), Is.Null);
+    }
+
+    [Test]
+    public void Each_submission_of_a_text_counts_until_its_job_is_done()
+    {
+        var job = Submit("long", characters: PersonQuota.MostCharacters / 32);
+        for (var i = 0; i < 31; i++)
+        {
+            Apply(job);
+            Apply(new SchedulerEvent.JobEnded(Now, "long", JobStage.Aborted, ""));
+        }
+        Assert.That(Ada.Check(job), Is.Null);
+        Apply(job);
+        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(FaultNumber.QuotaReached));
+
+        Apply(new SchedulerEvent.JobEnded(Now, "long", JobStage.Done, ""));
+
+        Assert.That(Ada.Check(Study), Is.Null);
+    }
+
+    private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0) =>
+        new(Now, job, new SignedJob(default, new string('#', characters), "ada", default)) { UploadBytes = bytes };
+
+    private void Apply(SchedulerEvent @event) => _state = _state.Apply(@event);
+}

@@ -1,0 +1,52 @@
+using FedActors.Actors.Configuration;
+using FedActors.Core.Faults;
+
+namespace FedActors.Node.Tests.Configuration;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ConfigFileTests : IDisposable
+{
+    private readonly string _file = Path.GetTempFileName();
+
+    public void Dispose() => File.Delete(_file);
+
+    [Test]
+    public void The_shipped_node_files_and_job_files_are_valid()
+    {
+        var hocon = Path.Combine(Checkout.Root, "hocon");
+        foreach (var node in (string[])["coordinator", "member", "hospital", "hospital-member"])
+            Assert.That(ConfigFile.Check(Path.Combine(hocon, $"{node}.conf"), _ => default), Is.EqualTo("node"), node);
+        foreach (var job in Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
+            SearchOption.AllDirectories))
+            Assert.That(ConfigFile.Check(job, _ => default), Is.EqualTo("job"), job);
+    }
+
+    [Test]
+    public void All_faults_of_a_file_are_reported_together()
+    {
+        File.WriteAllText(_file,
+            "node { role = hub, tls = off, storage { pasword = x }\nhub { patience = 30, management { listen = "
+                + "\"0.0.0.0\" } } }");
+
+        Assert.That(Faults(), Is.EquivalentTo((FaultNumber[])
+            [FaultNumber.UnknownKey, FaultNumber.UnknownKey, FaultNumber.WrongType, FaultNumber.EndpointNotProtected]));
+    }
+
+    [TestCase("", FaultNumber.ConfigOfNoKind)]
+    [TestCase("nodes { }", FaultNumber.ConfigOfNoKind)]
+    [TestCase("job { name = j, patient = 3 }", FaultNumber.UnknownKey)]
+    [TestCase("policy { scope = s, nominal-patients = 10, modes = [none] }", FaultNumber.UnknownName)]
+    public void A_wrong_file_of_any_kind_is_refused(string text, FaultNumber number)
+    {
+        File.WriteAllText(_file, text);
+        Assert.That(Faults(), Does.Contain(number));
+    }
+
+    private FaultNumber[] Faults()
+    {
+        var refused = Assert.Throws<FaultException>(() => ConfigFile.Check(_file, _ => default))!;
+        Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.BadInput));
+        Assert.That(refused.Faults.Select(fault => fault.Fix), Has.None.Empty);
+        return [.. refused.Faults.Select(fault => fault.Number)];
+    }
+}

@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using System.Text;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+using FedActors.Core.Tests.Simulator;
+
+namespace FedActors.Protocol.Tests.Studies;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ResultEvidenceTests : IDisposable
+{
+    private static readonly ImmutableArray<HospitalId> Hospitals = Scenario.Name(2);
+
+    private readonly MadeUpStudy _study = new(Hospitals);
+    private readonly ResultClaim _claim;
+
+    public ResultEvidenceTests() =>
+        _claim = new ResultClaim(_study.Permit.Study, _study.Permit.Job, Digest.Of([1]), Digest.Of([2]));
+
+    public void Dispose() => _study.Dispose();
+
+    [Test]
+    public void Genuine_signatures_stay_genuine_in_their_file()
+    {
+        var signed = Sign(ResultVerdict.Computed);
+        signed = signed with { Answers = signed.Answers.Add(ResultAnswer.WithoutSignature(Hospitals[1], "Away.")) };
+
+        var read = SignatureFile.Parse(new SignatureFile(signed).ToBytes()).Evidence;
+
+        Assert.That(FindForgery(read) ?? read.FindDispute() ?? read.FindLackOfSigners(), Is.Null);
+        Assert.That(read.Answers, Is.EqualTo(signed.Answers));
+        Assert.That(read.Members, Is.EqualTo(signed.Members));
+    }
+
+    [TestCase("\"ada\"", "null")]
+    [TestCase("\"computed\"", "7")]
+    [TestCase("\"purpose\"", "\"purpose\": \"Another.\", \"purpose\"")]
+    [TestCase("\"purpose\"", "\"approvedBy\": \"All.\", \"purpose\"")]
+    [TestCase("\"result\": \"", "\"result\": \"x")]
+    [TestCase("signatures/1", "signatures/2")]
+    public void A_damaged_file_is_refused(string part, string replacement)
+    {
+        var text = Encoding.UTF8.GetString(new SignatureFile(Sign(ResultVerdict.Computed)).ToBytes());
+        var bytes = Encoding.UTF8.GetBytes(text.Replace(part, replacement, StringComparison.Ordinal));
+
+        Assert.That(() => SignatureFile.Parse(bytes),
+            Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-8213"));
+    }
+
+    [Test]
+    public void Nothing_can_be_changed_or_swapped_under_the_signatures()
+    {
+        var signed = Sign(ResultVerdict.PlainSums);
+        var study = _claim.Study;
+        var answer = signed.Answers[0];
+        var otherStudy = SignedStudy.Sign(
+            study.Federation, study.Plan with { Purpose = "?" }, "ada", _study.Researcher);
+        ResultClaim[] claims =
+        [
+            _claim with { Result = Digest.Of([3]) },
+            _claim with { Model = Digest.Of([3]) },
+            _claim with { Study = study with { Signature = answer.Signature } },
+            _claim with { Study = study with { Author = "nobody" } },
+            _claim with { Study = otherStudy },
+            _claim with { Study = otherStudy,
+                Job = SignedJob.Sign(otherStudy.Hash, "job { }", "ada", _study.Researcher) },
+            _claim with { Job = _claim.Job with { Signature = answer.Signature } },
+            _claim with { Job = SignedJob.Sign(study.Hash, "job { seed = 2 }", "ada", _study.Researcher) },
+        ];
+        ImmutableArray<ResultAnswer>[] answers =
+        [
+            [answer with { Verdict = ResultVerdict.Computed }],
+            [answer with { Hospital = Hospitals[1] }],
+            [answer with { Link = Digest.Of([3]) }],
+            [answer.Sign(_claim, _study.HubKey)],
+            [answer, answer],
+        ];
+
+        var forged = claims.Select(claim => signed with { Claim = claim })
+            .Concat(answers.Select(changed => signed with { Answers = changed }));
+
+        Assert.That(forged.Select(one => FindForgery(one)?.Number), Is.All.EqualTo(FaultNumber.SignatureWrong));
+    }
+
+    [Test]
+    public void A_study_outlasts_the_membership_of_its_author()
+    {
+        var study = SignedStudy.Sign(_study.Roster.Federation, _claim.Study.Plan, "former", _study.HubKey);
+        var claim =
+            _claim with { Study = study, Job = SignedJob.Sign(study.Hash, "job { }", "ada", _study.Researcher) };
+
+        var signed = new ResultEvidence(claim, [_study.Sign(claim, Hospitals[0], ResultVerdict.Computed)], []);
+
+        Assert.That(signed.FindForgery(_study.Roster, name => name == "former" ? [_study.HubKey.Public] : []), Is.Null);
+        Assert.That(FindForgery(signed), Is.Not.Null, "The members file knows no such key.");
+    }
+
+    [Test]
+    public void One_hospital_with_another_result_is_a_dispute() => Assert.That(
+        $"{Sign(ResultVerdict.Computed, ResultVerdict.Differs).FindDispute()}", Does.StartWith("FA-8210: h2 computed"));
+
+    [Test]
+    public void Participation_confirms_only_a_result_of_plain_sums()
+    {
+        Assert.That(Sign(ResultVerdict.PlainSums).FindLackOfSigners(), Is.Null);
+        Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number,
+            Is.EqualTo(FaultNumber.ResultNotSigned));
+        Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));
+    }
+
+    private Fault? FindForgery(ResultEvidence evidence) => evidence.FindForgery(_study.Roster, formerKeys: _ => []);
+
+    private ResultEvidence Sign(params ResultVerdict[] verdicts) =>
+        new(_claim, [.. verdicts.Select((verdict, index) => _study.Sign(_claim, Hospitals[index], verdict))], [1, 2]);
+}

@@ -1,0 +1,246 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Identity;
+using FedActors.Core.Machines;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+
+namespace FedActors.Simulation.Tests.FaultSimulator;
+
+/// <summary>
+/// Runs a whole federation on one thread and a virtual clock, with the same machines as real nodes. One seed decides
+/// the jobs, the order of all moves, and every fault. So the seed repeats a run exactly. A run has three acts:
+/// <list type="number">
+/// <item>Jobs are submitted while faults strike.</item>
+/// <item>The faults stop. Every job must finish, or fail with a true reason.</item>
+/// <item>Jobs that a fault has ended are submitted again. Now they must finish. Then the nodes must be idle.</item>
+/// </list>
+/// The <see cref="Invariants"/> are checked all the time. The idea is that of FoundationDB (Zhou et al., SIGMOD 2021)
+/// and of TigerBeetle.
+/// </summary>
+internal sealed class FaultSimulator : IDisposable
+{
+    public const string Researcher = "ada";
+
+    private static readonly TimeSpan FaultsEnd = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan LongestAct = TimeSpan.FromMinutes(20);
+
+    private readonly ulong _seed;
+    private readonly List<SiteKey> _keys = [];
+    private readonly Operator _operator;
+    private readonly SiteKey _researcher;
+
+    /// <param name="scenario">Null: the seed chooses one.</param>
+    /// <param name="trace">Gets every line of the history.</param>
+    public FaultSimulator(ulong seed, Scenario? scenario = null, Action<string>? trace = null)
+    {
+        _seed = seed;
+        Time = new Timeline(seed) { Trace = trace };
+        Scenario = scenario ?? Scenario.Draw(Time);
+        Faults = Scenario.Faults;
+        Invariants = new Invariants(this);
+        Network = new Network(this);
+        Database = new HubDatabase(Invariants);
+        _operator = new Operator(this);
+        var hubKey = CreateKey();
+        var keys = Scenario.Hospitals.ToDictionary(hospital => hospital, _ => CreateKey());
+        var members = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
+        _researcher = CreateKey();
+        Person[] people = [new(Researcher, Role.Researcher, _researcher.Public)];
+        Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members) { People = [.. people] });
+        Studies = Scenario.PlanStudies().ToDictionary(
+            study => study.Name, study => SignedStudy.Sign(federation: default, study, Researcher, _researcher));
+        var agreements = new SharedAgreements();
+        foreach (var (hospital, key) in keys)
+            Hospitals.Add(hospital, new HospitalNode(this, hospital, key, agreements));
+    }
+
+    public Timeline Time { get; }
+
+    public Scenario Scenario { get; }
+
+    public FaultRates Faults { get; private set; }
+
+    public bool HasHadFaults { get; private set; }
+
+    public Invariants Invariants { get; }
+
+    public Network Network { get; }
+
+    public HubDatabase Database { get; }
+
+    public HubIdentity Identity { get; }
+
+    public Dictionary<string, SignedStudy> Studies { get; }
+
+    /// <summary>The newest leader.</summary>
+    public HubNode Hub { get; private set; } = null!;
+
+    public OrderedDictionary<HospitalId, HospitalNode> Hospitals { get; } = [];
+
+    /// <summary>The warnings and errors in the hub's log.</summary>
+    public List<string> HubWarnings { get; } = [];
+
+    /// <exception cref="AssertionException">Something did not hold. The message has the seed and the last moves.
+    /// </exception>
+    public void Run()
+    {
+        try
+        {
+            Begin();
+            RunUntil(FaultsEnd);
+            Faults = FaultRates.None;
+            Time.Note("The faults stop.");
+            FinishJobs();
+            RepeatFailedJobs();
+            CheckIdle();
+        }
+        catch (Exception e)
+        {
+            var where = e.StackTrace?.Contains(nameof(Invariants.Require), StringComparison.Ordinal) == true
+                ? ""
+                : $"\n{e.StackTrace}";
+            throw new AssertionException($"Seed {_seed}: {e.Message}{where}\n{Scenario.Faults}\n"
+                + $"{string.Join('\n', Time.History)}\nRepeat it: dotnet cake --target=Faults --seed={_seed}");
+        }
+    }
+
+    public void Dispose() => _keys.ForEach(key => key.Dispose());
+
+    /// <summary>Whether a fault of this probability happens now.</summary>
+    public bool Strikes(double probability)
+    {
+        var strikes = Time.Chance(probability);
+        HasHadFaults |= strikes;
+        return strikes;
+    }
+
+    /// <param name="job">Its name in the scenario.</param>
+    public SchedulerProtocol.Submit Sign(string job) =>
+        new(SignedJob.Sign(Studies[Scenario.ChooseStudy(job)].Hash, job, Researcher, _researcher), $"{job}.conf");
+
+    public void StartLeader()
+    {
+        Hub = new HubNode(this);
+        Hub.Start();
+    }
+
+    /// <summary>Delivers within a node at once, as Akka does, and between nodes through the network.</summary>
+    public void Send(Mailbox from, Mailbox to, object message, Mailbox? replyTo)
+    {
+        if (from.Node == to.Node)
+            to.Post(message, replyTo);
+        else
+            Network.SendUp((HospitalNode)from.Node, to, (IWireMessage)message);
+    }
+
+    public void Log(Mailbox actor, Effect.Log line)
+    {
+        var parts = line.Template.Split('{', '}');
+        Invariants.Require(parts.Length / 2 == line.Values.Length, $"The values do not fit '{line.Template}'.");
+        var text = string.Concat(parts.Select((part, index) => index % 2 == 0 ? part : $"{line.Values[index / 2]}"));
+        if (line.Severity == Severity.Debug)
+            return;
+        Time.Note($"{actor} logs: {text}");
+        if (actor.Node is HubNode && line.Severity != Severity.Info)
+            HubWarnings.Add(text);
+    }
+
+    private SiteKey CreateKey()
+    {
+        _keys.Add(SiteKey.Create(new SeededSource(Time.DrawSeed()), isSimulated: true));
+        return _keys[^1];
+    }
+
+    private void Begin()
+    {
+        foreach (var hospital in Hospitals.Values)
+            hospital.Start();
+        StartLeader();
+        var spread = Time.Choose(0.001, 0.5, 4);
+        var delay = TimeSpan.Zero;
+        foreach (var job in Scenario.Jobs)
+            Time.After(delay += Time.UpTo(spread), () => _operator.Submit(job.Name));
+        for (var second = 0; second < FaultsEnd.TotalSeconds - 1; second++)
+            Time.After(TimeSpan.FromSeconds(second) + Time.UpTo(1), Disturb);
+    }
+
+    private void Disturb()
+    {
+        if (Strikes(Faults.Kill))
+            Time.Choose<Node>(Hub, Time.Choose(Hospitals.Values), Time.Choose(Hospitals.Values)).Kill("by chance");
+        if (Strikes(Faults.NewLeader))
+        {
+            var former = Hub;
+            Time.Note($"FAULT: {former} is replaced, and does not know it");
+            StartLeader();
+            Time.After(Time.UpTo(10), () => former.Kill("by its cluster"));
+        }
+        if (Strikes(Faults.Command))
+            _operator.Disturb();
+        if (Strikes(Faults.FaultyPolicy))
+            _operator.BreakPolicy();
+        if (Strikes(Faults.Withdrawal))
+            Time.Choose(Hospitals.Values).Officer.Disturb();
+    }
+
+    private void RunUntil(TimeSpan end)
+    {
+        var hasArrived = false;
+        Time.After(end - Time.Elapsed, () => hasArrived = true);
+        while (!hasArrived && Time.TryMove(end))
+            Invariants.CheckState();
+    }
+
+    // The first seconds let delayed messages and commands arrive.
+    private void FinishJobs()
+    {
+        var end = Time.Elapsed + LongestAct;
+        do
+        {
+            RunUntil(Time.Elapsed + TimeSpan.FromSeconds(16));
+            _operator.Restore();
+            var open = Scenario.JobsInStudies.Select(job => job.Name).Except(Invariants.Ends.Keys);
+            Invariants.Require(Time.Elapsed < end, $"These jobs do not end: {string.Join(", ", open)}.");
+        }
+        while (Invariants.Ends.Count < Scenario.Jobs.Length);
+    }
+
+    private void RepeatFailedJobs()
+    {
+        RunUntil(Time.Elapsed + TimeSpan.FromSeconds(30));
+        var unlucky = Scenario.JobsInStudies.Where(job => !IsFinal(Invariants.Ends[job.Name])).ToList();
+        Invariants.Require(HasHadFaults || Invariants.Failures.All(IsAboutPolicy), "An attempt failed without a fault.");
+        foreach (var job in unlucky)
+        {
+            _operator.Submit(job.ShortName);
+            FinishJobs();
+            var end = Invariants.Ends[job.Name];
+            // A renewed snapshot can end the earlier job for good, before it has a model.
+            var hasNoStart = end.Number == FaultNumber.NoModelToStartFrom
+                && Invariants.Ends[job.StartFrom!].Number == FaultNumber.JobRunsOnce;
+            Invariants.Require(IsFinal(end)
+                || hasNoStart, $"Job {job.Name} fails again, without any fault: {end.Reason}");
+        }
+    }
+
+    private static bool IsFinal(SchedulerEvent.JobEnded end) => end.Stage == JobStage.Done
+        || end.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted or FaultNumber.GrantExhausted
+            or FaultNumber.JobRunsOnce;
+
+    private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) =>
+        failure.Dropped.Any(dropout => dropout.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted);
+
+    // After faults, a hospital may have missed the end of a job. It then frees the job after a day of silence.
+    private void CheckIdle()
+    {
+        RunUntil(Time.Elapsed + TimeSpan.FromSeconds(10));
+        var actors = string.Join(", ", Hub.Root!.Children);
+        Invariants.Require(actors.Length == 0, $"All jobs have ended, but these actors live: {actors}.");
+        if (HasHadFaults)
+            RunUntil(Time.Elapsed + TimeSpan.FromHours(26));
+        foreach (var hospital in Hospitals.Values)
+            Invariants.Require(hospital.OpenJobs == 0, $"All jobs have ended, but {hospital} keeps one open.");
+    }
+}

@@ -1,0 +1,205 @@
+using System.Diagnostics;
+using System.Globalization;
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Hub;
+using FedActors.Core.Jobs;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+
+namespace FedActors.Simulation.Tests.FaultSimulator;
+
+/// <summary>Runs the <see cref="FaultSimulator"/>. SeededFaults.md lists the planted faults that it must find.</summary>
+public sealed class FaultSimulatorTests
+{
+    private const int FixedSeeds = 150;
+
+    private static readonly Scenario Calm = new(Scenario.Name(4), [], FaultRates.None);
+
+    [Test]
+    public void A_few_seeds_break_no_invariant([Range(1, 10)] int seed) => Run((ulong)seed);
+
+    [Test, Category("Slow")]
+    public void The_fixed_seeds_break_no_invariant()
+    {
+        for (var seed = 1UL; seed <= FixedSeeds; seed++)
+            Run(seed);
+    }
+
+    [Test]
+    public void A_seed_repeats_its_run_exactly_and_another_seed_does_not()
+    {
+        var first = Run(3).Time.Fingerprint;
+
+        Assert.That(Run(3).Time.Fingerprint, Is.EqualTo(first));
+        Assert.That(Run(4).Time.Fingerprint, Is.Not.EqualTo(first));
+    }
+
+    [Test]
+    public void Short_jobs_finish_during_one_long_round_of_another_job()
+    {
+        var network = Scenario.Train("network", secure: true, rounds: 1);
+        network = network with { Cohort = network.Cohort with { Deadline = TimeSpan.FromMinutes(15) } };
+
+        var run = Run(1, Calm with
+        {
+            Jobs = [network, Scenario.Exact("table"), Scenario.Train("regression", secure: true)],
+            LongestWork = job => job.ShortName == "network" ? 600 : 1,
+        });
+
+        var ends = run.Invariants.Ends;
+        Assert.That(ends.Values.Select(end => end.Stage), Is.All.EqualTo(JobStage.Done));
+        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("table")].At,
+            Is.GreaterThan(TimeSpan.FromMinutes(4)));
+        Assert.That(ends[Scenario.Qualify("network")].At - ends[Scenario.Qualify("regression")].At,
+            Is.GreaterThan(TimeSpan.FromMinutes(4)));
+    }
+
+    [Test]
+    public void A_program_that_waits_for_its_turn_longer_than_its_deadline_misses_no_round([Values] bool isSecure)
+    {
+        var slow = Scenario.Program("slow", secure: true);
+        slow = slow with { Cohort = slow.Cohort with { Deadline = TimeSpan.FromMinutes(5) } };
+
+        var run = Run(1, Calm with
+        {
+            Jobs = [slow, Scenario.Program("quick", isSecure)],
+            LongestWork = job => job.ShortName == "slow" ? 200 : 1,
+        });
+
+        Assert.That(ListRounds(run, "quick").Select(round => round.Included.Length), Is.EqualTo((int[])[4, 4]));
+        Assert.That(ListRounds(run, "quick").Max(round => round.Duration), Is.GreaterThan(TimeSpan.FromSeconds(60)));
+    }
+
+    [Test]
+    public void A_job_that_a_required_hospital_refuses_costs_nothing_and_the_hub_says_so_once()
+    {
+        var run = Run(1, Calm with { Jobs = [Scenario.Forbidden(Calm.Hospitals)] });
+
+        Assert.That(
+            run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
+        Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
+        Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
+        Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
+    }
+
+    [Test]
+    public void A_hospital_that_refuses_a_job_is_asked_once_and_named_in_every_round([Values] bool isSecure)
+    {
+        var job = Scenario.Noisy("long", isSecure, rounds: Scenario.MostRounds);
+        var lines = new List<string>();
+
+        var run = Run(1, Calm with { Hospitals = Scenario.Name(5), Jobs = [job] }, lines.Add);
+
+        Assert.That(ListRounds(run, "long").Select(round => round.Dropped.Single().Number),
+            Has.Exactly(Scenario.MostRounds).EqualTo(FaultNumber.RoundsAbovePolicy));
+        Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
+        Assert.That(lines.Count(line => line.Contains("h1/agent gets RoundOffered")), Is.InRange(1, 2));
+    }
+
+    [Test]
+    public void Of_two_jobs_that_want_the_last_budget_one_finishes_and_the_other_costs_nothing([Range(1, 8)] int seed)
+    {
+        JobPlan[] jobs = [Scenario.Noisy("one", secure: true), Scenario.Noisy("two", secure: true)];
+
+        var run = Run((ulong)seed, Calm with { Jobs = [.. jobs], Budget = new PrivacyBudget(3, 1e-3) });
+
+        var winner = run.Invariants.Ends.Values.Single(end => end.Stage == JobStage.Done).Job;
+        var grants = run.Hospitals.Values.SelectMany(hospital => hospital.Ledger.Ledger.Grants);
+        Assert.That(grants.Select(grant => grant.Job), Is.All.EqualTo(winner));
+    }
+
+    [Test]
+    public void A_job_that_has_paid_for_its_last_round_keeps_no_budget_from_another_job()
+    {
+        var first = Scenario.Noisy("first", secure: true, rounds: 1);
+        first = first with { Privacy = first.Privacy with { Spare = 0 } };
+
+        var run = Run(1, Calm with
+        {
+            Jobs = [first, Scenario.Noisy("second", secure: true)],
+            Budget = new PrivacyBudget(4.5, 1e-3),
+            LongestWork = job => job.ShortName == "first" ? 9 : 1,
+        });
+
+        Assert.That(run.Invariants.Failures, Is.Empty);
+    }
+
+    [Test]
+    public void More_jobs_than_may_run_at_once_all_finish()
+    {
+        var count = SchedulerMachine.MostRunning + 3;
+        var jobs = Enumerable.Range(1, count).Select(number => Scenario.Train($"job-{number}", false, rounds: 1));
+
+        var run = Run(2, Calm with { Jobs = [.. jobs], LongestWork = _ => 8 });
+
+        Assert.That(run.Invariants.Ends.Values.Select(end => end.Stage), Has.Exactly(count).EqualTo(JobStage.Done));
+    }
+
+    [Test]
+    public void No_hospital_computes_or_pays_until_enough_officers_have_approved(
+        [Values(WithoutNoise.SameHospitals, WithoutNoise.AnyHospitals)] WithoutNoise rule)
+    {
+        var jobs = (JobPlan[])[Scenario.Exact("exact"),
+            Scenario.Noisy("noisy", secure: true).NeedingAll(Calm.Hospitals)];
+
+        var run = Run(1, Calm with { Jobs = [.. jobs], LongestDecision = 600, WithoutNoise = rule });
+
+        var entries = run.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events).ToList();
+        foreach (var begun in entries.OfType<StudyEvent.JobBegun>())
+        {
+            var approvals = entries.OfType<StudyEvent.StudyApproved>()
+                .Where(e => begun.Job.StartsWith(e.Study, StringComparison.Ordinal));
+            Assert.That(begun.At, Is.GreaterThan(approvals.Max(approval => approval.At)));
+        }
+        Assert.That(run.Invariants.Ends.Values.Select(end => end.Stage), Is.All.EqualTo(JobStage.Done));
+        Assert.That(run.Invariants.Failures, Is.Empty);
+    }
+
+    /// <summary>The Cake target Faults runs this method: new seeds for some minutes, or one seed with its whole history.
+    /// </summary>
+    [Test, Explicit, Category("Measurement")]
+    public void New_seeds_break_no_invariant()
+    {
+        if (ReadSetting("SEED") is { } only)
+        {
+            Run((ulong)only, trace: TestContext.Out.WriteLine);
+            return;
+        }
+        var (clock, length) = (Stopwatch.StartNew(), TimeSpan.FromMinutes(ReadSetting("MINUTES") ?? 1));
+        var first = (ulong)(ReadSetting("FIRST") ?? Random.Shared.NextInt64(1_000_000_000_000));
+        var (seed, moves) = (first, 0L);
+        var failures = new List<string>();
+        for (; clock.Elapsed < length && failures.Count < 10; seed++)
+        {
+            try
+            {
+                moves += Run(seed).Time.Moves;
+            }
+            catch (AssertionException e)
+            {
+                failures.Add(failures.Count == 0 ? e.Message : e.Message.Split('\n')[0]);
+            }
+        }
+        TestContext.Progress.WriteLine($"Seeds {first} to {seed - 1}: {moves} moves, {failures.Count} failures.");
+        Assert.That(failures.Count, Is.Zero, string.Join('\n', failures));
+    }
+
+    private static double? ReadSetting(string name) =>
+        Environment.GetEnvironmentVariable($"FEDACTORS_FAULTS_{name}") is { Length: > 0 } text
+            ? double.Parse(text, CultureInfo.InvariantCulture)
+            : null;
+
+    private static FaultSimulator Run(ulong seed, Scenario? scenario = null, Action<string>? trace = null)
+    {
+        using var simulator = new FaultSimulator(seed, scenario, trace);
+        simulator.Run();
+        return simulator;
+    }
+
+    private static IEnumerable<RoundRecord> ListRounds(FaultSimulator run, string job) =>
+        run.Database.Open(SchedulerMachine.NameJournal(Scenario.Qualify(job)))
+            .Events.OfType<FederationEvent.RoundCommitted>()
+            .Select(committed => committed.Record);
+}

@@ -1,0 +1,70 @@
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Simulation.Tests.FaultSimulator;
+
+/// <summary>A privacy ledger whose writes can fail.</summary>
+internal sealed class SimulatedLedger(FaultSimulator world, string scope) : IStoredLedger
+{
+    private readonly Dictionary<long, Digest> _hashes = [];
+
+    public PrivacyLedger Ledger { get; private set; } =
+        PrivacyLedger.From(PrivacyLedger.Open(scope, new CompositionRule(null, 0), default, DateTimeOffset.UnixEpoch));
+
+    public PrivacyRefusal? Refusal => null;
+
+    /// <summary>The number of stored charges.</summary>
+    public int Charges { get; private set; }
+
+    public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
+        Store(Ledger.Charge(request, limit, now));
+
+    public LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now)
+    {
+        _hashes[Ledger.Head.Sequence] = Ledger.Head.Hash;
+        Digest? hash = _hashes.TryGetValue(held.Head.Sequence, out var known) ? known : null;
+        return Store(Ledger.Witness(held.Head, hash, now));
+    }
+
+    public void Dispose() { }
+
+    private LedgerDecision Store(LedgerDecision decision)
+    {
+        if (decision is not LedgerDecision.Accepted { Records.IsEmpty: false } accepted)
+            return decision;
+        if (world.Strikes(world.Faults.WriteFailure))
+        {
+            world.Time.Note($"FAULT: a write of the ledger of {scope} fails");
+            return new LedgerDecision.Refused(new PrivacyRefusal.LedgerUnavailable("The disk is full."));
+        }
+        _hashes[Ledger.Head.Sequence] = Ledger.Head.Hash;
+        foreach (var record in accepted.Records)
+        {
+            _hashes[record.Sequence] = record.Hash;
+            Ledger = Ledger.Apply(record);
+            Charges += record.Event is LedgerEvent.Charged ? 1 : 0;
+        }
+        return decision;
+    }
+}
+
+/// <summary>A spool whose writes can fail.</summary>
+internal sealed class SimulatedSpool(FaultSimulator world) : ISpool
+{
+    private readonly ISpool _disk = RealFormats.CreateSpool();
+
+    public void Write(Digest name, byte[] bytes)
+    {
+        if (world.Strikes(world.Faults.WriteFailure))
+            throw new IOException("The disk is full.");
+        _disk.Write(name, bytes);
+    }
+
+    public byte[]? Read(Digest name) => _disk.Read(name);
+
+    public IEnumerable<ByteString> Read(Digest name, int offset, int size, int most) =>
+        _disk.Read(name, offset, size, most);
+
+    public void Remove(Digest name) => _disk.Remove(name);
+}

@@ -1,0 +1,205 @@
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Hospital;
+using FedActors.Core.Identity;
+using FedActors.Core.Jobs;
+using FedActors.Core.Machines;
+using FedActors.Core.Privacy;
+using FedActors.Core.Rounds;
+using FedActors.Core.SecureAggregation;
+using FedActors.Core.Studies;
+using FedActors.Core.Tests.Hospital;
+
+namespace FedActors.Simulation.Tests.FaultSimulator;
+
+/// <summary>A hospital's node. Its journal, spool, ledger and release record survive a kill.</summary>
+internal sealed class HospitalNode : Node
+{
+    private HospitalSite _site;
+    private SitePrivacy? _told;
+    private StudyBook? _toldBook;
+
+    public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key, SharedAgreements agreements) : base(world)
+    {
+        Id = id;
+        Journal = new Journal(world.Invariants);
+        var scenario = world.Scenario;
+        Ledger = new SimulatedLedger(world, $"{id}");
+        var random = new SeededSource(world.Time.DrawSeed());
+        var masking = new MaskingPolicy(WithoutNoise: scenario.WithoutNoise);
+        var security = new SiteSecurity(
+            key, world.Identity.Roster, masking, random, new SimulatedSpool(world), RequiresSecureSums: false, agreements);
+        Officer = new Officer(world, id);
+        _site = new HospitalSite(id, Data: new MadeUpData(id), security)
+        {
+            Analyses = Scenario.Analyse,
+            Releases = Releases,
+            Studies = new SiteStudies(Officer, new StudyReader(scenario.ReadJob, Scenario.Analyse), world.Time),
+            ReadPrivacy = () => _site!.Privacy!,
+            Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
+        };
+        Officer.Add(new StudyEvent.PopulationRecorded(default, Population.Identify(Ledger.Ledger), "", ""));
+    }
+
+    /// <summary>Whether the agent has heard that its policy is faulty.</summary>
+    public bool IsForbidden { get; private set; }
+
+    public Officer Officer { get; }
+
+    /// <summary>How many entries of the book the agent has heard of.</summary>
+    public int KnownEntries { get; private set; }
+
+    public HospitalId Id { get; }
+
+    public Journal Journal { get; }
+
+    public SimulatedLedger Ledger { get; }
+
+    public MemoryReleases Releases { get; } = new();
+
+    public ModelCaches Models { get; private set; } = new();
+
+    /// <summary>Null while the node runs.</summary>
+    public TimeSpan? DownSince { get; private set; }
+
+    /// <summary>The newest leader that this hospital has heard. It ignores older ones.</summary>
+    public int Epoch { get; set; }
+
+    /// <summary>The number of programs that train now.</summary>
+    public int RunningPrograms => Root?.Children.OfType<Trainer>().Count(trainer => trainer.RunsProgram) ?? 0;
+
+    public int OpenJobs => Root!.Children.OfType<Trainer>().Count();
+
+    public override string ToString() => $"{Id}";
+
+    public override void Start()
+    {
+        Models = new ModelCaches();
+        DownSince = null;
+        base.Start();
+        World.Network.RepeatQuestions(this);
+    }
+
+    /// <summary>The data officer breaks or repairs the policy file. The agent hears of it before its next message.
+    /// </summary>
+    public void ChangePolicy(bool isFaulty)
+    {
+        var fault = new Fault(FaultNumber.UnknownKey, "A test.", "", "");
+        World.Time.Note($"{this} has a {(isFaulty ? "faulty" : "sound")} policy");
+        _site = _site.With(_site.Privacy! with { PolicyFault = isFaulty ? fault : null });
+    }
+
+    public override object AddNews(object input)
+    {
+        if (!ReferenceEquals(_toldBook, Officer.Read()))
+            input = new HospitalMachine.BookChanged(_toldBook = Officer.Read(), input);
+        KnownEntries = Officer.Events.Count;
+        if (ReferenceEquals(_told, _site.Privacy))
+            return input;
+        _told = _site.Privacy;
+        IsForbidden = _told!.PolicyFault is not null;
+        return new HospitalMachine.PolicyChanged(_told, input);
+    }
+
+    public override void CarryOut(SimulatedActor actor, Effect effect)
+    {
+        switch (effect)
+        {
+            case HospitalMachine.StartTrainer start:
+                actor.Adopt(start.Child, new Trainer(this, start.Child.Name, actor));
+                break;
+            case HospitalMachine.StartMasker start:
+                actor.Adopt(start.Child, new Masker(this, actor));
+                break;
+            case HospitalMachine.UploadMasked upload:
+                foreach (var chunk in HospitalMachine.ReadMasked(upload, _site))
+                    World.Send(actor, actor.Find(upload.To)!, chunk, actor);
+                break;
+            case HospitalMachine.DeleteMasked delete:
+                _site.Security!.Spool.Remove(delete.Session);
+                break;
+            case HospitalMachine.StartInbox start:
+                actor.Adopt(start.Child, new Inbox(this, actor));
+                break;
+            default:
+                throw new InvalidOperationException($"The simulated hospital cannot carry out {effect}.");
+        }
+    }
+
+    protected override SimulatedActor CreateRoot()
+    {
+        _told = null;
+        _toldBook = null;
+        return new(this, "agent", parent: null, () => new HospitalMachine(_site, Models), Journal);
+    }
+
+    protected override void Restart()
+    {
+        DownSince = World.Time.Elapsed;
+        World.Time.After(World.Time.UpTo(World.Time.Choose(1, 1, 15)), Start);
+    }
+
+    private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
+        $"{Id}", scenario.WithoutNoise, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
+        PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
+        MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
+        MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
+        AssumedColluders: 1, SecureAggregationRequired: false);
+
+    // The ledger is charged when the work begins. The answer comes later, if the node still lives.
+    private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)
+    {
+        private readonly JobTrainer _trainer = new(hospital._site, _ => { });
+        private JobTrainer.Train? _task;
+
+        public bool RunsProgram => _task?.Offer is { AsksOnly: false, Plan.Model.Kind: ModelKind.External };
+
+        protected override void Receive(object message, Mailbox? sender)
+        {
+            if (message is JobTrainer.Close)
+                Stop();
+            if (message is not JobTrainer.Train task)
+            {
+                Finish();
+                return;
+            }
+            _task = task;
+            var charges = hospital.Ledger.Charges;
+            var result = _trainer.RunAsync(task).AsTask().Result;
+            charges = hospital.Ledger.Charges - charges;
+            Invariants.Require(charges == 0 || !task.Offer.AsksOnly, $"{hospital} paid for a question.");
+            if (result is JobTrainer.Trained trained)
+                hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
+            var longest = result is JobTrainer.Trained ? hospital.World.Scenario.LongestWork(task.Offer.Plan) : 0.1;
+            Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
+            {
+                _task = null;
+                // A trainer may notice too late that its round is over.
+                var isCancelled = task.Stop.IsCancellationRequested && Time.Chance(0.5);
+                Parent!.Post(isCancelled ? new JobTrainer.Cancelled(task.Offer) : result, this);
+                Finish();
+            });
+        }
+    }
+
+    private sealed class Inbox(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "studies", agent)
+    {
+        private readonly StudyInbox _inbox = new(hospital._site, _ => { });
+
+        protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
+        {
+            if (_inbox.Receive((StudyProtocol.IQuestion)message) is { } answer)
+                hospital.World.Send(this, sender!, answer, this);
+            Finish();
+        });
+    }
+
+    private sealed class Masker(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "masker", agent)
+    {
+        protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
+        {
+            Parent!.Post(((MaskingTask)message).Run(), this);
+            Finish();
+        });
+    }
+}

@@ -1,0 +1,72 @@
+using FedActors.Core.Approvals;
+using FedActors.Core.Faults;
+using FedActors.Core.Identity;
+using FedActors.Core.Studies;
+
+namespace FedActors.Simulation.Tests.FaultSimulator;
+
+/// <summary>A hospital's data officer, and the book of studies on the hospital's disk. The officer approves whatever
+/// arrives, after a while. Now and then, the officer withdraws or renews a snapshot.</summary>
+internal sealed class Officer(FaultSimulator world, HospitalId hospital) : MemoryBook
+{
+    private const string Name = "officer";
+
+    private int _snapshots;
+
+    private DateTimeOffset Now => world.Time.GetUtcNow();
+
+    public override void Add(StudyEvent @event)
+    {
+        var isOfNode = @event is StudyEvent.StudyReceived or StudyEvent.JobReceived or StudyEvent.JobBegun;
+        if (isOfNode && world.Strikes(world.Faults.WriteFailure))
+            throw new FaultException(new Fault(FaultNumber.StudyBookUnusable, "The disk is full.", "", ""));
+        world.Time.Note($"the book of {hospital} gets {@event.GetType().Name}");
+        base.Add(@event);
+        if (@event is StudyEvent.StudyReceived { Study.Plan.Name: var study })
+            Later(() => Approve(study, TakeSnapshot()));
+        if (@event is StudyEvent.JobReceived { Name: var job } && world.Scenario.IsUnplanned(job))
+            Later(() => Add(new StudyEvent.JobDecided(Now, job, Name, IsApproved: true, "")));
+    }
+
+    /// <summary>
+    /// Withdraws from a study, or gives it other patients. <see cref="Restore"/> undoes a withdrawal.
+    /// </summary>
+    public void Disturb()
+    {
+        if (Read().Studies.Where(study => study.Approval is not null).ToList() is not [_, ..] approved)
+            return;
+        var study = world.Time.Choose(approved).Plan.Name;
+        world.Time.Note($"FAULT: the officer of {hospital} decides anew about {study}");
+        if (world.Time.Chance(0.2))
+        {
+            Approve(study, TakeSnapshot());
+            return;
+        }
+        Add(new StudyEvent.StudyRefused(Now, study, Name, "A test."));
+        if (world.Time.Chance(0.7))
+            world.Time.After(world.Time.UpTo(world.Time.Choose(0.3, 5)), Restore);
+    }
+
+    /// <summary>Approves each study that the hospital has left. The patients are still the same.</summary>
+    public void Restore()
+    {
+        foreach (var study in Read().Studies.Where(study => study.FindVerdict(Now) == Verdict.Withdrawn))
+            Approve(study.Plan.Name, study.Decisions.OfType<StudyEvent.StudyApproved>().Last().Snapshot);
+    }
+
+    private void Approve(string study, Digest snapshot) =>
+        Add(new StudyEvent.StudyApproved(Now, study, Name, snapshot, MadeUpData.PatientsEach, world.Scenario.Allowance)
+        {
+            Keys = Read().FindStudy(study)!.Keys,
+        });
+
+    private Digest TakeSnapshot() => Digest.Of(BitConverter.GetBytes(++_snapshots));
+
+    private void Later(Action decide)
+    {
+        if (world.Scenario.LongestDecision == 0)
+            decide();
+        else
+            world.Time.After(world.Time.UpTo(world.Scenario.LongestDecision), decide);
+    }
+}

@@ -1,0 +1,86 @@
+using FedActors.Core.Hub;
+using FedActors.Core.Rounds;
+
+namespace FedActors.Simulation.Tests.FaultSimulator;
+
+/// <summary>The people at the hub: the researcher, and the operator.</summary>
+internal sealed class Operator(FaultSimulator world)
+{
+    /// <summary>
+    /// Proposes a job's study and submits the job. Repeats each command until the hub acknowledges it.
+    /// </summary>
+    /// <param name="job">Its name in the scenario.</param>
+    public void Submit(string job)
+    {
+        var study = world.Studies[Scenario.ChooseStudy(job)];
+        Insist(new SchedulerProtocol.Propose(study), then: () => Insist(world.Sign(job), then: () => { }));
+    }
+
+    /// <summary>Pauses or aborts a job, or suspends a hospital. <see cref="Restore"/> undoes this.</summary>
+    public void Disturb()
+    {
+        var name = world.Time.Choose(world.Scenario.Jobs).Name;
+        var job = Scenario.Qualify(name);
+        var hospital = $"{world.Time.Choose(world.Scenario.Hospitals)}";
+        Command(world.Time.Choose<object>(
+            new SchedulerProtocol.Pause(job, "A test."), new SchedulerProtocol.Resume(job), new SchedulerProtocol.Resume(job),
+            new SchedulerProtocol.Abort(job, "A test."), world.Sign(name),
+            new SchedulerProtocol.Suspend(hospital, "A test."), new SchedulerProtocol.Suspend(hospital, null),
+            new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted())));
+    }
+
+    /// <summary>A data officer makes a mistake in a policy file, and corrects it a moment later.</summary>
+    public void BreakPolicy()
+    {
+        var hospital = world.Time.Choose(world.Hospitals.Values);
+        hospital.ChangePolicy(isFaulty: true);
+        world.Time.After(world.Time.UpTo(1), () => hospital.ChangePolicy(isFaulty: false));
+    }
+
+    /// <summary>Resumes all jobs and hospitals. All officers return to their studies.</summary>
+    public void Restore()
+    {
+        foreach (var hospital in world.Scenario.Hospitals)
+            Command(new SchedulerProtocol.Suspend($"{hospital}", null));
+        foreach (var job in world.Scenario.JobsInStudies)
+            Command(new SchedulerProtocol.Resume(job.Name));
+        foreach (var hospital in world.Hospitals.Values)
+            hospital.Officer.Restore();
+    }
+
+    private void Insist(object command, Action then)
+    {
+        var isAccepted = false;
+        Command(command, answer =>
+        {
+            isAccepted = answer is SchedulerProtocol.Accepted;
+            if (isAccepted)
+                then();
+        });
+        world.Time.After(TimeSpan.FromSeconds(6), () =>
+        {
+            if (!isAccepted)
+                Insist(command, then);
+        });
+    }
+
+    private void Command(object command, Action<object>? then = null)
+    {
+        var hub = world.Hub;
+        hub.Root?.Post(command, new Terminal(hub, answer =>
+        {
+            if (answer is SchedulerProtocol.Accepted { WasNew: true })
+                world.Invariants.CheckAcknowledged(command);
+            then?.Invoke(answer);
+        }));
+    }
+
+    private sealed class Terminal(HubNode hub, Action<object> show) : Mailbox(hub, "operator", parent: null)
+    {
+        protected override void Receive(object message, Mailbox? sender)
+        {
+            show(message);
+            Finish();
+        }
+    }
+}
