@@ -11,6 +11,11 @@ internal delegate Task<RunOutcome> Simulate(
 /// <summary>The commands of <c>fedactors</c>.</summary>
 internal sealed class AllCommands
 {
+    private static readonly Dictionary<string, string> RemovedCommands = new(StringComparer.Ordinal)
+    {
+        ["stats"] = "Write analysis = describe in the job. Run it with 'fedactors simulate' or 'fedactors job run'.",
+    };
+
     private readonly CommandShell _shell;
 
     public AllCommands(Terminal terminal, Simulate simulate, IReadOnlyList<Benchmark> benchmarks)
@@ -26,7 +31,6 @@ internal sealed class AllCommands
             ConsoleCommand.Create(terminal, json),
             DataCommands.Data(terminal, json),
             DataCommands.Predict(terminal, json),
-            StatsCommand.Create(terminal, json),
             PrivacyCommands.Create(terminal, json),
             OfficeCommands.Create(terminal, json),
             JoinCommand.Create(terminal, json),
@@ -43,7 +47,11 @@ internal sealed class AllCommands
             root.Add(group);
         if (benchmarks.Count > 0)
             root.Add(Benchmark.Group(terminal, benchmarks, json));
-        _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.");
+        _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.")
+        {
+            Overview = CommandOverview.Write(root.Description!),
+            RemovedCommands = RemovedCommands,
+        };
         Root = root;
     }
 

@@ -6,7 +6,7 @@ using Spectre.Console;
 
 namespace FedActors.Cli;
 
-/// <summary>Prints the tables of a result with a formula or a prediction.</summary>
+/// <summary>Prints the tables of a result.</summary>
 internal static class PaperText
 {
     public static void Print(IAnsiConsole console, JobResult result)

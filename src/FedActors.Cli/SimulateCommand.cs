@@ -58,14 +58,10 @@ internal static class SimulateCommand
                 return (int)await study.RunAsync(options, one => RoundProgress.WatchAsync(
                     terminal, observer => simulate(one, observer, cancellation)), terminal, parsed.GetValue(json));
             var analysis = ReadAnalysis(options);
-            if (analysis is not (JobPlan.Train or JobPlan.Describe))
-                return await AnalyseAsync(options, terminal, parsed.GetValue(json), cancellation);
             if (analysis == JobPlan.Describe)
-            {
-                var patients = SimulatedJob.Describe(options, cancellation);
-                StatsCommand.Publish(patients, options.OutDirectory, terminal, parsed.GetValue(json));
-                return (int)ExitCode.Done;
-            }
+                return Describe(options, terminal, parsed.GetValue(json), cancellation);
+            if (analysis != JobPlan.Train)
+                return await AnalyseAsync(options, terminal, parsed.GetValue(json), cancellation);
             var outcome = await RoundProgress.WatchAsync(
                 terminal, observer => simulate(options, observer, cancellation));
             if (parsed.GetValue(json))
@@ -104,6 +100,21 @@ internal static class SimulateCommand
         File.Exists(options.JobFile) && JobFile.Open(options.JobFile, options.Overrides).Analysis is [_, ..] name
             ? name
             : JobPlan.Train;
+
+    private static int Describe(SimulationOptions options, Terminal terminal, bool isJson, CancellationToken cancel)
+    {
+        var patients = SimulatedJob.Describe(options, cancel);
+        terminal.Notes(patients.Notes);
+        terminal.Warn(patients.Result.Warnings);
+        var folder = new ResultFolder(options.OutDirectory ?? Path.Combine("out", patients.Result.Job));
+        var report = folder.WritePatients(patients);
+        terminal.Answer(isJson, patients.Result.Description!, () =>
+        {
+            DescriptionText.Print(terminal.Output, patients);
+            terminal.Output.WriteLine($"Report: {report}");
+        });
+        return (int)ExitCode.Done;
+    }
 
     private static async Task<int> AnalyseAsync(
         SimulationOptions options, Terminal terminal, bool isJson, CancellationToken cancel)

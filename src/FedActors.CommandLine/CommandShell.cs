@@ -29,8 +29,14 @@ public sealed class CommandShell
     {
         (_terminal, _root, _program, _kept) = (terminal, root, program, kept);
         var help = _root.Options.OfType<HelpOption>().Single();
-        help.Action = new HelpWithExample((HelpAction)help.Action!);
+        help.Action = new HelpWithExample((HelpAction)help.Action!, this);
     }
+
+    /// <summary>The lines of the program's own <c>--help</c>. Empty: the usual list of commands.</summary>
+    public IReadOnlyList<string> Overview { get; init; } = [];
+
+    /// <summary>The commands of earlier versions, and what a person should do instead.</summary>
+    public IReadOnlyDictionary<string, string> RemovedCommands { get; init; } = new Dictionary<string, string>();
 
     /// <summary>The option of every command.</summary>
     public static Option<bool> Json() => new("--json")
@@ -46,6 +52,9 @@ public sealed class CommandShell
         var json = args.Contains("--json");
         try
         {
+            if (args is [var first, ..] && RemovedCommands.TryGetValue(first, out var successor))
+                throw new FaultException(new Fault(
+                    FaultNumber.Usage, $"The command '{first}' was removed.", "command line", successor));
             var unknown = UnknownWords(parsed);
             if (parsed.Action is not HelpWithExample && (parsed.Errors.Count > 0 || unknown.Length > 0))
                 throw new FaultException(UsageFaults(parsed, unknown));
@@ -174,14 +183,20 @@ public sealed class CommandShell
         ? $"{PathOf(parent)} {command.Name}"
         : _program;
 
-    private sealed class HelpWithExample(HelpAction help) : SynchronousCommandLineAction
+    private sealed class HelpWithExample(HelpAction help, CommandShell shell) : SynchronousCommandLineAction
     {
         public override bool ClearsParseErrors => true;
 
         public override int Invoke(ParseResult parseResult)
         {
-            var result = help.Invoke(parseResult);
             var output = parseResult.InvocationConfiguration.Output;
+            if (parseResult.CommandResult.Command is RootCommand && shell.Overview.Count > 0)
+            {
+                foreach (var line in shell.Overview)
+                    output.WriteLine(line);
+                return (int)ExitCode.Done;
+            }
+            var result = help.Invoke(parseResult);
             var examples = ExamplesOf(parseResult.CommandResult.Command).ToArray();
             output.WriteLine(examples.Length == 1 ? "Example:" : "Examples:");
             foreach (var example in examples)

@@ -4,7 +4,7 @@ using FedActors.Core.Studies;
 
 namespace FedActors.Reports;
 
-/// <summary>The answer to <c>fedactors stats</c>.</summary>
+/// <summary>What the page of the analysis <c>describe</c> shows.</summary>
 /// <param name="Result">Of the analysis <c>describe</c>.</param>
 /// <param name="Story">The words of the page.</param>
 /// <param name="IsSimulation">Whether all hospitals were on this computer.</param>
@@ -28,13 +28,17 @@ public sealed record DescribedPatients(JobResult Result, DataStory Story, bool I
         : [];
 
     /// <summary>Sentences about the noise; empty if the counts are exact.</summary>
-    public string Noise => Result.Privacy.Epsilon is null ? ""
-        : "Random noise was added to all counts, so no number is exact. The noise hides whether any one patient is "
-            + "among the data (differential privacy"
-            + (Result.Privacy.Epsilon is { } epsilon ? $", ε ≤ {ResultText.Bound(epsilon)}" : "")
-            + ")."
-            + (Result.Privacy.SamplingRate is < 1 and var rate
-                ? $" Only {ResultText.Choice(rate)} of the patients were drawn, so large counts "
-                    + "are off by more."
-                : "");
+    public string Noise
+    {
+        get
+        {
+            if (Result.Privacy.Epsilon is not { } epsilon)
+                return "";
+            var text = "Random noise was added to all counts, so no number is exact. The noise hides whether any one "
+                + $"patient is among the data (differential privacy, ε ≤ {ResultText.Bound(epsilon)}).";
+            if (Result.Privacy.SamplingRate is < 1 and var rate)
+                text += $" Only {ResultText.Choice(rate)} of the patients were drawn, so large counts are off by more.";
+            return text;
+        }
+    }
 }

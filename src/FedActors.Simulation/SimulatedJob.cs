@@ -191,27 +191,19 @@ public sealed record SimulatedJob(
     }
 
     /// <summary>Describes the patients of all hospitals together.</summary>
-    /// <param name="options">The job may train a model. Its target then divides the patients.</param>
+    /// <param name="options">Of a job with <c>analysis = describe</c>.</param>
     /// <exception cref="FaultException">The job or its data do not allow it.</exception>
     public static DescribedPatients Describe(SimulationOptions options, CancellationToken cancel)
     {
         var (plan, source, cohort, firstNotes, _, _) = Open(options, isStatistics: true, cancel);
-        plan = DescribePatients.PlanColumns(plan, AnalysisCatalog.Create(plan).Limits, options.JobFile);
         var notes = firstNotes.ToList();
         if (plan.Privacy.Mode != PrivacyMode.Off)
             throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
-                "This command shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
-                "Set mode = off. With --node, the hospitals of a federation add the noise and charge their ledgers."));
-        var counting = plan.ForSum(length: 0) with
-        {
-            Name = DescribePatients.NameFor(plan),
-            Analysis = DescribePatients.Name,
-            Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing, Meaning = plan.Model.Meaning },
-            Start = null,
-        };
-        DefaultLimits.Check(counting, options.JobFile, notes);
+                "A simulation shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
+                "Set mode = off. In a federation, the hospitals add the noise and charge their ledgers."));
+        DefaultLimits.Check(plan, options.JobFile, notes);
         var findings = new FindingNotes();
-        var simplified = SimulatedAnalysis.SimplifyMasks(counting, cohort);
+        var simplified = SimulatedAnalysis.SimplifyMasks(plan, cohort);
         var result = Analyse(simplified, AnalysisCatalog.Create, cohort, findings).Result;
         notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
         notes.AddRange(findings.List());

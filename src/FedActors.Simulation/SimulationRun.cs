@@ -172,8 +172,7 @@ public static class SimulationRun
             Images = gallery,
             Pictures = trial.Pictures,
             Notes = [.. job.Notes.Except(result.Warnings.Select(warning => warning.Text)), .. remarks],
-            Characteristics = Characteristics.Of(
-                job.Cohort, file.Preparation, ResultText.Capital(words.Case), ResultText.Capital(story.Plural)),
+            PatientsByHospital = HospitalsTable.Write(job.Cohort, file.Preparation, ResultText.Capital(story.Plural)),
         };
         var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing } || job.Cohort.OfNoHospital.Count > 0;
         if (answers is not null && knowsMore && summary.Patients.HeldOut > 0)

@@ -283,7 +283,7 @@ public sealed class CommandLineTests
         Assert.That(_progress.ToString(), Does.StartWith("FA-4006").And.Contain("Run the same command again"));
     }
 
-    [TestCase("--help", "fedactors simulate samples/breast-tumour/job.conf")]
+    [TestCase("simulate --help", "fedactors simulate samples/breast-tumour/job.conf")]
     [TestCase("simulate --help", "Example:")]
     [TestCase("simulate --help", "--json")]
     [TestCase("bench --help", "fedactors bench sums --times 3")]
@@ -297,11 +297,19 @@ public sealed class CommandLineTests
     }
 
     [Test]
-    public async Task Help_of_everything_has_one_example_for_each_command_or_group()
+    public async Task Help_of_everything_fits_one_screen()
     {
         await Run("--help");
-        var examples = _output.ToString().Split("Examples:\n").Single(part => part.StartsWith("  fedactors"));
-        Assert.That(examples.TrimEnd().Split('\n').Select(line => line.Trim().Split(' ')[1]), Is.Unique);
+
+        Assert.That(Lines(_output), Has.Length.AtMost(24));
+        Assert.That(Lines(_output).Max(line => line.Length), Is.AtMost(100));
+    }
+
+    [TestCase("stats", "analysis = describe")]
+    public async Task A_removed_command_is_an_error_that_names_its_successor(string command, string successor)
+    {
+        Assert.That(await Run(command, "job.conf"), Is.EqualTo(4));
+        Assert.That(_progress.ToString(), Does.StartWith("FA-1010").And.Contain(successor));
     }
 
     [Test]

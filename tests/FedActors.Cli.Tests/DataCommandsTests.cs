@@ -176,7 +176,7 @@ public sealed class DataCommandsTests
 
         Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
         Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"), Does.Contain("60 rows, 2 columns"));
-        Run("stats", In("job.conf"), "--out", In("out"));
+        Run("simulate", In("job.conf"), "--set", "job.analysis=describe", "--out", In("out"));
         Assert.That(File.ReadAllText(In("job.conf")), Does.Contain("true) AS hospital").And.Contain("cohort.minimum = 2"));
     }
 

@@ -131,17 +131,19 @@ public sealed class OperatorCommandsTests
     public async Task A_researcher_asks_the_hospitals_of_a_federation_to_describe_their_patients()
     {
         await using var federation = new SmallFederation();
-        var job = federation.WriteJob();
+        var job = federation.WriteJob("table", "analysis = describe");
+        var folder = federation.Office.PathOf("table");
         await federation.StartHub("");
         await federation.Study.ProposeAsync();
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital);
 
-        var (exit, output, error) =
-            Fedactors.RunHere("stats", job, "--study", "study", "--identity", federation.Office.Researcher, "--json");
+        var (exit, output, error) = Fedactors.RunHere(
+            "job", "run", job, "--study", "study", "--identity", federation.Office.Researcher, "--out", folder);
 
         Assert.That(exit, Is.Zero, error);
-        var statistics = JsonNode.Parse(output)!;
+        Assert.That(output, Does.Contain("Table 1"));
+        var statistics = JsonNode.Parse(File.ReadAllText(Path.Combine(folder, "result.json")))!["description"]!;
         Assert.That((int)statistics["hospitals"]!, Is.EqualTo(3));
         Assert.That((int)statistics["patients"]!, Is.EqualTo(24));
         Assert.That((double)statistics["columns"]![0]!["mean"]!,

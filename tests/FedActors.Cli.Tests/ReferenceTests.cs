@@ -24,6 +24,15 @@ public sealed partial class ReferenceTests
     }
 
     [Test]
+    public void The_overview_names_exactly_the_commands_that_exist()
+    {
+        var entries = CommandOverview.Write("").Where(line => line.StartsWith(' '))
+            .SelectMany(line => line.Chunk(48)).Select(cell => new string(cell).Trim().Split(' ')[0]);
+
+        Assert.That(entries.Distinct(), Is.EquivalentTo(CreateCommands().Subcommands.Select(command => command.Name)));
+    }
+
+    [Test]
     public void Every_command_line_in_the_documentation_parses()
     {
         var root = CreateCommands();

@@ -93,7 +93,7 @@ public sealed class JobResultTests
     public void A_description_is_grouped_by_a_column_also_in_the_text_for_a_hub()
     {
         using var job = Write(Large, "analysis = describe, inputs = [treated], by = sick");
-        Assert.That(Fedactors.RunHere("stats", job.JobFile, "--out", job.Out).Error, Does.Contain("by or target"));
+        Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--out", job.Out).Error, Does.Contain("by or target"));
         File.WriteAllText(job.JobFile, File.ReadAllText(job.JobFile).Replace("target = sick,", ""));
 
         Assert.That((string?)Simulate(job).Description!["target"], Is.EqualTo("sick"));
@@ -264,7 +264,7 @@ public sealed class JobResultTests
         using var job = new MadeUpJob();
         var before = File.ReadAllText(job.PathOf("patients.csv"));
 
-        Assert.That(Fedactors.RunHere("stats", job.JobFile, "--out", job.PathOf()).Error, Does.Contain("FA-3003"));
+        Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--set", "job.analysis=describe", "--out", job.PathOf()).Error, Does.Contain("FA-3003"));
         Assert.That(File.ReadAllText(job.PathOf("patients.csv")), Is.EqualTo(before));
     }
 

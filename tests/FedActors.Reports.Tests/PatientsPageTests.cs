@@ -47,16 +47,18 @@ public sealed class PatientsPageTests
 
     [Test]
     public void Each_column_has_a_line_and_small_counts_are_dashes() =>
-        Assert.That(ReportTests.Table(Page, "", "All"), Is.EqualTo((string[][])
+        Assert.That(ReportTests.Table(Page, "Characteristic").Select(row => row[..4]), Is.EqualTo((string[][])
         [
-            ["", "All", "Tumours", "Others", "Not known"],
-            ["age (years)", "5446 to 60mean 53 ± 10", "57", "50", "10.0 %"],
-            ["smoker", "25.0 %50", "31.0 %", "20.0 %", ""],
-            ["pregnant", "–", "–", "–", ""],
-            ["stage", "", "", "", ""],
-            ["I", "75.0 %150", "66.7 %", "81.8 %", ""],
-            ["II", "–", "–", "–", ""],
-            ["III", "–", "–", "–", ""],
+            ["Characteristic", "all (n = 200)", "malignant=no (n = 110)", "malignant=yes (n = 90)"],
+            ["age (years), mean (SD)", "53.2 (9.6)", "–", "–"],
+            ["median (quartiles)", "54.3 (46.1 to 59.8)", "50.2", "57.1"],
+            ["missing, n", "20", "10", "10"],
+            ["smoker, n (%)", "50 (25.0)", "22 (20.0)", "28 (31.0)"],
+            ["pregnant, n (%)", "–", "–", "–"],
+            ["stage, n (%)", "", "", ""],
+            ["I", "150 (75.0)", "90 (81.8)", "60 (66.7)"],
+            ["II", "–", "–", "–"],
+            ["III", "–", "–", "–"],
         ]));
 
     [Test]
@@ -64,12 +66,9 @@ public sealed class PatientsPageTests
     {
         var age = Statistics.Columns[0] with { MediansByTarget = [50, 54, 57], KnownByTarget = [90, 50, 40] };
         var page = Render(Statistics with { Target = "arm", Groups = [new("A", 100), new("B", 60), new("C", 40)], Columns = [age] });
-        Assert.That(ReportTests.Table(page, "", "All"), Is.EqualTo((string[][])
-        [
-            ["", "All", "arm: A", "arm: B", "arm: C", "Not known"],
-            ["biopsies", "200", "100", "60", "40", ""],
-            ["age (years)", "5446 to 60mean 53 ± 10", "50", "54", "57", "10.0 %"],
-        ]));
+        var table = ReportTests.Table(page, "Characteristic");
+        Assert.That(table[0][1..5], Is.EqualTo(["all (n = 200)", "arm=A (n = 100)", "arm=B (n = 60)", "arm=C (n = 40)"]));
+        Assert.That(table[2][2..5], Is.EqualTo(["50", "54", "57"]));
     }
 
     [TestCase(110, false)]
@@ -80,7 +79,6 @@ public sealed class PatientsPageTests
         var page = Render(visits);
         Assert.That(ReportTests.Text(page), Does.Contain("a patient counts once for each value"));
         Assert.That(page.Contains("several groups", StringComparison.Ordinal), Is.EqualTo(warns));
-        Assert.That(ReportTests.Table(page, "", "All")[1][0], Is.EqualTo(warns ? "biopsies" : "age (years)"));
     }
 
     [Test]
@@ -101,13 +99,19 @@ public sealed class PatientsPageTests
             Does.Contain("Random noise was added").And.Contain("ε ≤ 1"));
     }
 
-    [TestCase(0, true)]
-    [TestCase(2, false)]
-    public void Only_exact_counts_show_that_no_value_is_missing(double noise, bool says)
+    [Test]
+    public void A_table_with_noise_is_marked_and_does_not_become_the_file_for_a_manuscript()
     {
-        var complete = Statistics with { Columns = [Statistics.Columns[0] with { Missing = 0 }], Noise = noise };
+        var noisy = Empty with { Privacy = new ResultPrivacy("patient-distributed") { Epsilon = 1 } };
+        var statistics = Statistics with { Noise = 2 };
 
-        Assert.That(Render(complete, Empty).Contains("in every column", StringComparison.Ordinal), Is.EqualTo(says));
+        var page = Render(statistics, noisy);
+
+        Assert.That(ReportTests.Text(page), Does.Contain("Table 1, with noise"));
+        Assert.That(ReportTests.Table(page, "Characteristic").Single(row => row[0] == "smoker, n (%)")[1],
+            Is.EqualTo("– (25.0)"));
+        Assert.That(CsvTables.List(PublishedStatistics.Add(statistics, noisy)).Select(table => table.Name),
+            Has.None.StartsWith("table-1"));
     }
 
     [Test]

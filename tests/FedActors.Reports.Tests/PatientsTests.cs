@@ -32,19 +32,18 @@ public sealed class PatientsTests
     [Test]
     public void The_table_of_characteristics_counts_patients_and_describes_each_column()
     {
-        var table = Characteristics.Of(Cohort, Preparation, "Patients", "Ill");
-        Assert.That(table.Groups, Is.EqualTo((string[])["all", "bonn", "ulm"]));
-        Assert.That(table.Lines.Select(line => $"{line.Name}: {string.Join(", ", line.Cells)}"), Is.EqualTo((string[])
+        var table = HospitalsTable.Write(Cohort, Preparation, "Ill");
+        Assert.That(table.Head, Is.EqualTo((string[])["Characteristic", "all (n = 5)", "bonn (n = 3)", "ulm (n = 3)"]));
+        Assert.That(table.Rows, Is.EqualTo((string[][])
         [
-            "Patients: 5, 3, 3",
-            "Ill: 3 (60 %), 2 (67 %), 1 (33 %)",
-            "age (years): 64 ± 12, 75.0 ± 7.1, 58.0 ± 9.1",
-            "missing: 1 (20 %), 1 (33 %), 0 (0 %)",
-            "sex = M: 2 (40 %), 1 (33 %), 2 (67 %)",
-            "stage: ",
-            "I: 3 (60 %), 1 (33 %), 2 (67 %)",
-            "II: 2 (40 %), 1 (33 %), 1 (33 %)",
-            "III: 2 (40 %), 1 (33 %), 1 (33 %)",
+            ["Ill, n (%)", "3 (60.0)", "2 (66.7)", "1 (33.3)"],
+            ["age (years), mean (SD)", "63.7 (11.6)", "75.0 (7.1)", "58.0 (9.1)"],
+            ["  missing, n", "1", "1", "0"],
+            ["sex: M, n (%)", "2 (40.0)", "1 (33.3)", "2 (66.7)"],
+            ["stage, n (%)", "", "", ""],
+            ["  I", "3 (60.0)", "1 (33.3)", "2 (66.7)"],
+            ["  II", "2 (40.0)", "1 (33.3)", "1 (33.3)"],
+            ["  III", "2 (40.0)", "1 (33.3)", "1 (33.3)"],
         ]));
     }
 }

@@ -68,7 +68,7 @@ public sealed class OwnTablesTests
     public void A_description_counts_all_patients_also_those_who_only_test()
     {
         Load(Flaw.EmptyCell, Files);
-        var described = SimulatedJob.Describe(Options, CancellationToken.None);
+        var described = Describe(Options);
         Assert.That(described.Shown.Patients, Is.EqualTo(240));
     }
 
@@ -85,7 +85,7 @@ public sealed class OwnTablesTests
     {
         Load(Flaw.Placeholders, Files,
             "(row_number() OVER () + 1) // 2 AS patient, 1 + (row_number() OVER () + 1) // 2 % 3 AS stage");
-        var described = SimulatedJob.Describe(Options, CancellationToken.None);
+        var described = Describe(Options);
         Assert.That(described.Notes, Has.Some.Contain("In 'CRP', a group of values"));
         Assert.That(described.Shown.Patients, Is.EqualTo(120));
         Assert.That(described.Shown.Columns.Single(column => column.Column == "stage").Quantiles,
@@ -160,7 +160,7 @@ public sealed class OwnTablesTests
     {
         var options = MadeUp($"hash(range) % 2 = 0 AS died, {column}");
         Assert.That(SimulatedJob.Load(options, default).Notes, Has.Exactly(1).Contains(says));
-        Assert.That(SimulatedJob.Describe(options, default).Notes, Has.Exactly(1).Contains(says));
+        Assert.That(Describe(options).Notes, Has.Exactly(1).Contains(says));
     }
 
     [TestCase("if(range % 5 = 0, 'x', NULL) AS box", "If empty means no")]
@@ -178,9 +178,9 @@ public sealed class OwnTablesTests
         {
             Overrides = [new("job.cohort.minimum", "2"), new("job.secure-aggregation.enabled", "off")],
         };
-        Assert.That(SimulatedJob.Describe(Job("0"), default).Notes, Has.Some.Match("^h1: .*'died' is constant"));
+        Assert.That(Describe(Job("0")).Notes, Has.Some.Match("^h1: .*'died' is constant"));
         Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("300 at h1"));
-        Assert.That(SimulatedJob.Describe(Job("NULL"), default).Shown.Hospitals, Is.EqualTo(2));
+        Assert.That(Describe(Job("NULL")).Shown.Hospitals, Is.EqualTo(2));
         Assert.That(() => SimulatedJob.Load(Job("1 + range % 2"), default),
             Throws.TypeOf<FaultException>().With.Message.Match(@"such a value: \d+ at h1\."));
     }
@@ -291,4 +291,7 @@ public sealed class OwnTablesTests
 
     private SimulationOptions Options =>
         new(Path.Combine(_folder, "job.conf"), _folder, Path.Combine(_folder, "out"), [], Fresh: false);
+
+    private static DescribedPatients Describe(SimulationOptions options) => SimulatedJob.Describe(
+        options with { Overrides = [.. options.Overrides, new("job.analysis", "describe")] }, default);
 }

@@ -27,25 +27,6 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
 
     private bool HasNoise => job.Privacy.Mode != PrivacyMode.Off;
 
-    /// <summary>The name of the job that describes the columns of <paramref name="other"/>.</summary>
-    public static string NameFor(JobPlan other) => other.Analysis == Name ? other.Name : $"{other.Name}.patients";
-
-    /// <summary>A job with a formula as one with the formula's columns as its inputs. Other jobs stay as they are.
-    /// </summary>
-    /// <param name="limits">Of the job's analysis.</param>
-    /// <param name="file">The job file, for faults.</param>
-    public static JobPlan PlanColumns(JobPlan other, Disclosure limits, string file)
-    {
-        if (!other.HasOwnSettings)
-            return other;
-        var dictionary = new DataDictionary(other.Dictionary);
-        var columns = limits.Columns.Where(column => dictionary.Find(column)!.Type != ColumnType.File);
-        var preparation = new Preparation([.. columns.Select(column => new InputPlan(column))], new TargetPlan());
-        var model = preparation.In(new ModelPlan(ModelKind.None, []));
-        return DeclaredInputs.Bind(
-            other with { Analysis = Name, Name = NameFor(other), Settings = "", Model = model }, file);
-    }
-
     public Step? NextStep(State state)
     {
         if (state.Find<Counts>() is not null)

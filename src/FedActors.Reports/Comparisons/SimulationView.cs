@@ -18,7 +18,8 @@ public sealed record SimulationView(
 
     public ImmutableArray<DrawnPicture> Pictures { get; init; } = [];
 
-    public Characteristics? Characteristics { get; init; }
+    /// <summary>Table 1, with a column for each hospital.</summary>
+    public TextTable? PatientsByHospital { get; init; }
 }
 
 /// <summary>A picture that a hospital's own program drew in a simulation.</summary>

@@ -27,7 +27,7 @@ public static class PaperTables
         if (result.Analysis == JobPlan.Train)
             return [];
         if (result.Analysis == JobPlan.Describe)
-            return result.Privacy.Epsilon is null ? [new TableOneText(result).Write()] : [];
+            return [DescriptionTable.Write(result)];
         // The main answer comes first.
         TextTable?[] tables = result.Formula is null
             ? [WriteMetrics(result), WriteTerms(result)]

@@ -4,14 +4,14 @@ using FedActors.Analyses.Describe;
 
 namespace FedActors.Cli.Tests;
 
-public sealed class StatsCommandTests
+public sealed class DescribeTests
 {
     private const string Job = "samples/breast-tumour/job.conf";
 
     private string _folder = "";
 
     [SetUp]
-    public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("fedactors-stats-").FullName;
+    public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("fedactors-describe-").FullName;
 
     [TearDown]
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
@@ -19,7 +19,7 @@ public sealed class StatsCommandTests
     [Test]
     public void The_command_prints_a_table_and_names_the_page_that_it_wrote()
     {
-        var (exit, output, error) = Fedactors.RunHere("stats", Job, "--out", _folder);
+        var (exit, output, error) = Describe(Job);
         var page = Path.Combine(_folder, "report.html");
         Assert.That(exit, Is.Zero, error);
         Assert.That(output, Does.Contain("200 patients of 5 hospitals").And.Contain($"Report: {page}"));
@@ -36,7 +36,7 @@ public sealed class StatsCommandTests
               data.query = "SELECT range % 3 AS hospital, range % 2 = 0 AS died, if(range < 4, 'IV', if(range < 100, 'III', 'I')) AS stage FROM range(400)"
             }
             """);
-        Assert.That(Fedactors.RunHere("stats", job, "--out", _folder).Output, Does.Match(@"300 \(75 %\) +150 \(75 %\) +150 \(75 %\)"));
+        Assert.That(Describe(job).Output, Does.Match(@"300 \(75.0\) +150 \(75.0\) +150 \(75.0\)"));
     }
 
     [Test]
@@ -49,9 +49,9 @@ public sealed class StatsCommandTests
               data.query = "SELECT patient % 3 AS hospital, patient, drug FROM (SELECT range, if(range < 30, 0, range) AS patient, if(range < 30, 'X', if(range < 630, 'A', 'B')) AS drug FROM range(900))"
             }
             """);
-        var (exit, output, error) = Fedactors.RunHere("stats", job, "--out", _folder);
+        var (exit, output, error) = Describe(job);
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9 %\)\s+B +–\s+X +–"));
+        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9\)\s+B +–\s+X +–"));
     }
 
     [Test]
@@ -103,18 +103,21 @@ public sealed class StatsCommandTests
     [TestCase("1 + range AS years, if(range % 2 = 0, 'dead', 'alive') AS died", "other values than true and false")]
     [TestCase("0 AS years, range % 2 AS died", "is 0 for all patients")]
     public void A_survival_curve_needs_an_event_of_yes_or_no_and_a_time(string columns, string why) =>
-        Assert.That(Stats(Survival, columns, 200).Output, Does.Contain(why));
+        Assert.That(DescribeMadeUp(Survival, columns, 200).Output, Does.Contain(why));
 
     private const string Survival = "analysis = describe, target { time = years, event = died }";
 
+    private (int Exit, string Output, string Error) Describe(string job, params string[] options) =>
+        Fedactors.RunHere(["simulate", job, "--set", "job.analysis=describe", "--out", _folder, .. options]);
+
     private JsonNode Described(string settings, string columns, int patients)
     {
-        var (exit, output, error) = Stats(settings, columns, patients);
+        var (exit, output, error) = DescribeMadeUp(settings, columns, patients);
         Assert.That(exit, Is.Zero, error);
         return JsonNode.Parse(output)!;
     }
 
-    private (int Exit, string Output, string Error) Stats(string settings, string columns, int patients)
+    private (int Exit, string Output, string Error) DescribeMadeUp(string settings, string columns, int patients)
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
@@ -123,13 +126,13 @@ public sealed class StatsCommandTests
               data.query = "SELECT range % 3 AS hospital, range AS patient, {{columns}} FROM range({{patients}})"
             }
             """);
-        return Fedactors.RunHere("stats", job, "--out", _folder, "--json");
+        return Describe(job, "--json");
     }
 
     [Test]
     public void With_json_only_the_document_is_printed_and_the_page_is_written_all_the_same()
     {
-        var (exit, output, error) = Fedactors.RunHere("stats", Job, "--out", _folder, "--json");
+        var (exit, output, error) = Describe(Job, "--json");
         Assert.That(exit, Is.Zero, error);
         Assert.That((int)JsonNode.Parse(output)!["patients"]!, Is.EqualTo(200));
         Assert.That(File.Exists(Path.Combine(_folder, "report.html")));

@@ -1,0 +1,114 @@
+namespace FedActors.Reports.TableOne;
+
+/// <summary>The Table 1 of the analysis <c>describe</c>: all patients, each group, and the tests.</summary>
+internal sealed class DescriptionTable
+{
+    private readonly JobResult _result;
+    private readonly ResultTable _figures;
+    private readonly ILookup<string, ResultRow> _byColumn;
+    private readonly TableOneRows _rows = new();
+
+    private DescriptionTable(JobResult result)
+    {
+        _result = result;
+        _figures = result.FindTable("patients")!;
+        _byColumn = _figures.Rows.Skip(1).ToLookup(row => row.Labels[0]);
+    }
+
+    private bool HasTests => _result.Tests is not null;
+
+    // Of all patients, and of each group.
+    private double[] Sizes => _figures.Rows[0].Values;
+
+    public static TextTable Write(JobResult result) => new DescriptionTable(result).Write();
+
+    private TextTable Write()
+    {
+        foreach (var column in PublishedStatistics.Read(_result).Columns)
+            AddColumn(column);
+        var groups = _figures.Columns.Skip(3).Zip(Sizes, TableOneRows.NameGroup);
+        string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
+        var table = _rows.ToTable("table-1", "Table 1", [.. groups, .. tests]) with { Note = WriteNote() };
+        // Only an exact table becomes the file table-1.csv.
+        if (_result.Privacy.Epsilon is null)
+            return table;
+        return table with { Name = "table-1-with-noise", Title = "Table 1, with noise" };
+    }
+
+    private string WriteNote()
+    {
+        List<string> sentences = [TableOneRows.Legend];
+        if (HasTests)
+            sentences.Add("SMD: standardised mean difference.");
+        sentences.Add(
+            $"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would reveal one.");
+        return string.Join(' ', sentences);
+    }
+
+    private void AddColumn(ColumnDescription column)
+    {
+        var title = TableOneRows.NameWithUnit(column.Column, column.Unit);
+        if (column.IsBinary)
+            AddYesOrNo(column.Column, title);
+        else if (column.Quantiles.IsEmpty)
+            AddCategory(column, title);
+        else
+            AddNumbers(column, title);
+        if (column.Missing != 0)
+            _rows.AddMissing(Read(column.Column, "missing"));
+    }
+
+    private void AddYesOrNo(string column, string title)
+    {
+        _rows.AddShares(title, ReadShares(column, "yes"));
+        AddTest(column, FindDifference(column), "Fisher", "chi-square");
+    }
+
+    private void AddCategory(ColumnDescription column, string title)
+    {
+        _rows.AddCategory(title);
+        AddTest(column.Column, FindDifference(column.Column), "Fisher", "chi-square");
+        foreach (var word in column.Words)
+            _rows.AddValue(word.Word, ReadShares(column.Column, word.Word));
+    }
+
+    private void AddNumbers(ColumnDescription column, string title)
+    {
+        var name = column.Column;
+        var means = Read(name, "mean").Zip(Read(name, "deviation"), (mean, sd) => new MeanAndDeviation(mean, sd));
+        _rows.AddMeans(title, [.. means]);
+        AddTest(name, FindDifference(name), "Welch");
+        var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
+            .Select(one => new Quartiles(one.First, one.Second, one.Third));
+        _rows.AddMedians(quartiles, column.Deviation);
+        AddTest(name, difference: "", "Kruskal-Wallis");
+    }
+
+    // Adds the first of these tests that the result has.
+    private void AddTest(string column, string difference, params string[] names)
+    {
+        var tests = _result.Tests ?? [];
+        foreach (var name in names)
+        {
+            if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } found)
+                continue;
+            _rows.Extend(1 + Sizes.Length, [PaperTables.WriteP(found.P), name, difference]);
+            return;
+        }
+    }
+
+    private string FindDifference(string column)
+    {
+        var row = _result.FindTable("differences")?.Rows.FirstOrDefault(row => row.Labels[0] == column);
+        return ResultText.Score(row?.Values[0]);
+    }
+
+    private IEnumerable<CountAndShare> ReadShares(string column, string value) =>
+        Read(column, "patients", value).Zip(Read(column, "share", value), (n, share) => new CountAndShare(n, share));
+
+    private double[] Read(string column, string statistic, string value = "")
+    {
+        var row = _byColumn[column].FirstOrDefault(row => row.Labels[1] == value && row.Labels[2] == statistic);
+        return row?.Values ?? [.. Sizes.Select(_ => double.NaN)];
+    }
+}

@@ -1,0 +1,137 @@
+using System.Globalization;
+
+namespace FedActors.Reports.TableOne;
+
+/// <summary>The Table 1 of a simulation, with a column for each hospital. It reads the rows themselves.</summary>
+public sealed class HospitalsTable
+{
+    // Nobody reads a larger table.
+    private const int MostHospitals = 8, MostValues = 6, MostInputs = 60;
+
+    private readonly Records[] _groups;                                         // all patients come first
+    private readonly TableOneRows _rows = new();
+
+    private HospitalsTable(Records[] groups) => _groups = groups;
+
+    /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
+    /// <param name="target">What the target's column tells, in words; empty for the column's name.</param>
+    public static TextTable Write(Cohort cohort, Preparation preparation, string target)
+    {
+        var groups = ListGroups(cohort, preparation);
+        var table = new HospitalsTable([.. groups.Select(group => cohort.Together(group.Parts))]);
+        var kind = preparation.Target.Kind == OutcomeKind.Class ? ColumnKind.Category : ColumnKind.Number;
+        foreach (var column in preparation.Target.Columns)
+        {
+            var hasWords = column == preparation.Target.Name && target.Length > 0;
+            table.Add(new InputPlan(column) { Kind = kind }, hasWords ? target : column);
+        }
+        foreach (var input in preparation.Inputs.Take(MostInputs))
+            table.Add(input, input.Column);
+        var note = $"Only a simulation has this table. It hides no small count. {TableOneRows.Legend}";
+        if (preparation.Inputs.Length > MostInputs)
+            note += $" Columns that are not in this table: {ResultText.Count(preparation.Inputs.Length - MostInputs)}.";
+        var heads = groups.Zip(table._groups, (group, records) => TableOneRows.NameGroup(group.Name, records.Count));
+        return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", heads) with { Note = note };
+    }
+
+    private static List<Group> ListGroups(Cohort cohort, Preparation preparation)
+    {
+        var hospitals = cohort.Hospitals
+            .Select(one => new Group($"{one.Hospital}", [one.Train.Usable(preparation), one.Test.Usable(preparation)]))
+            .Append(new Group("test only", [cohort.OfNoHospital.Usable(preparation)]))
+            .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
+        var all = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
+        return hospitals.Count <= MostHospitals + 1 ? [all, .. hospitals] : [all];
+    }
+
+    private void Add(InputPlan input, string name)
+    {
+        var table = _groups[0].Table;
+        var column = table.Find(input.Column)!;
+        var plain = input with { Transform = Transform.None };
+        var isCategory = input.Kind == ColumnKind.Category;
+        var known = Array.ConvertAll(_groups, records => CountPatients(records, HasValue));
+        if (isCategory)
+            AddCategory(name, column, known);
+        else if (Enumerable.Range(0, table.Rows).All(row => column.IsMissing(row) || column.Number(row) is 0 or 1))
+            _rows.AddShares(name, CountShares(row => ReadNumber(row) == 1, known));
+        else
+            _rows.AddMeans(TableOneRows.NameWithUnit(name, input.Unit), [.. _groups.Select(Measure)]);
+        double[] missing = [.. _groups.Zip(known, (records, count) => (double)records.Count - count)];
+        if (missing.Any(count => count > 0))
+            _rows.AddMissing(missing);
+
+        double ReadNumber(int row) => PreparedTable.NumberOf(plain, column, row);
+
+        bool HasValue(int row) => isCategory ? !column.IsMissing(row) : !double.IsNaN(ReadNumber(row));
+
+        MeanAndDeviation Measure(Records records) => ComputeMean(records.Rows.Select(ReadNumber));
+    }
+
+    private void AddCategory(string name, Column column, int[] known)
+    {
+        var values = _groups[0].Rows.Where(row => !column.IsMissing(row)).CountBy(ReadValue)
+            .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Select(pair => pair.Key).ToList();
+        // Of two values, it is enough to show the rarer one.
+        if (values is [_, var rarer])
+        {
+            _rows.AddShares($"{name}: {Name(rarer)}", CountShares(row => ReadValue(row) == rarer, known));
+            return;
+        }
+        _rows.AddCategory(name);
+        // A last single value takes no more room than the word "others".
+        var shown = values.Count <= MostValues + 1 ? values : values[..MostValues];
+        // Grades and stages have an order.
+        var ordered = shown.OrderBy(value => Column.NumberOf(Name(value))).ThenBy(Name, StringComparer.OrdinalIgnoreCase);
+        foreach (var value in ordered)
+            _rows.AddValue(Name(value), CountShares(row => ReadValue(row) == value, known));
+        if (shown.Count < values.Count)
+            _rows.AddValue($"{ResultText.Count(values.Count - shown.Count)} others", CountShares(IsOther, known));
+
+        bool IsOther(int row) => !column.IsMissing(row) && !shown.Contains(ReadValue(row));
+
+        double ReadValue(int row) => column.IsText ? column.Code(row) : column.Number(row);
+
+        string Name(double value) =>
+            column.IsText ? column.Words[(int)value] : value.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private IEnumerable<CountAndShare> CountShares(Func<int, bool> fits, int[] known) =>
+        _groups.Select(records => CountPatients(records, fits))
+            .Zip(known, (count, total) => new CountAndShare(count, (double)count / total));
+
+    // The patients with at least one row that fits. The rows of a patient are adjacent.
+    private static int CountPatients(Records records, Func<int, bool> fits)
+    {
+        var count = 0;
+        var lastCounted = -1;
+        for (var i = 0; i < records.Rows.Length; i++)
+        {
+            if (records.Patients[i] == lastCounted || !fits(records.Rows[i]))
+                continue;
+            count++;
+            lastCounted = records.Patients[i];
+        }
+        return count;
+    }
+
+    // Welford's method.
+    private static MeanAndDeviation ComputeMean(IEnumerable<double> values)
+    {
+        var count = 0;
+        var mean = 0.0;
+        var squares = 0.0;
+        foreach (var value in values.Where(value => !double.IsNaN(value)))
+        {
+            count++;
+            var change = value - mean;
+            mean += change / count;
+            squares += change * (value - mean);
+        }
+        if (count == 0)
+            return new MeanAndDeviation(double.NaN, double.NaN);
+        return new MeanAndDeviation(mean, Math.Sqrt(squares / Math.Max(1, count - 1)));
+    }
+
+    private sealed record Group(string Name, Records[] Parts);
+}

@@ -1,0 +1,91 @@
+namespace FedActors.Reports.TableOne;
+
+/// <summary>Builds the rows of a Table 1. Every table of patients has these labels and this rounding. Each list of
+/// figures has one entry for each column, and all patients come first. NaN stands for a hidden figure.</summary>
+internal sealed class TableOneRows
+{
+    public const string Legend = "Shares are of the patients with a value. SD: standard deviation.";
+
+    private readonly List<List<string>> _rows = [];
+
+    public static string NameWithUnit(string column, string unit) => unit.Length > 0 ? $"{column} ({unit})" : column;
+
+    /// <summary>A column of yes or no, or one value that stands for its column.</summary>
+    public void AddShares(string name, IEnumerable<CountAndShare> figures) =>
+        Add($"{name}, n (%)", figures.Select(WriteShare));
+
+    /// <summary>A category. <see cref="AddValue"/> adds its values.</summary>
+    public void AddCategory(string name) => Add($"{name}, n (%)", []);
+
+    public void AddValue(string value, IEnumerable<CountAndShare> figures) =>
+        Add($"  {value}", figures.Select(WriteShare));
+
+    public void AddMeans(string name, IReadOnlyList<MeanAndDeviation> figures)
+    {
+        var decimals = ChooseDecimals(figures[0].Deviation);
+        Add($"{name}, mean (SD)", figures.Select(figure => WriteMean(figure, decimals)));
+    }
+
+    /// <param name="deviation">Of all patients. It decides the rounding.</param>
+    public void AddMedians(IEnumerable<Quartiles> figures, double deviation) =>
+        Add("  median (quartiles)", figures.Select(figure => WriteMedian(figure, ChooseDecimals(deviation))));
+
+    public void AddMissing(IEnumerable<double> counts) =>
+        Add("  missing, n", counts.Select(count => ResultText.Count(count)));
+
+    /// <summary>Puts more cells into the last row, from this column of the table on.</summary>
+    public void Extend(int column, IEnumerable<string> cells) => _rows[^1] = [.. Pad(_rows[^1], column), .. cells];
+
+    /// <param name="columns">The heads of all columns but the first.</param>
+    public TextTable ToTable(string name, string title, IEnumerable<string> columns)
+    {
+        ImmutableArray<string> head = ["Characteristic", .. columns];
+        return new TextTable(name, title, head, [.. _rows.Select(row => Pad(row, head.Length))]);
+    }
+
+    /// <summary>The head of a column of patients.</summary>
+    public static string NameGroup(string group, double patients) => $"{group} (n = {ResultText.Count(patients)})";
+
+    private void Add(string label, IEnumerable<string> cells) => _rows.Add([label, .. cells]);
+
+    private static string[] Pad(List<string> row, int length) => [.. row, .. Enumerable.Repeat("", length - row.Count)];
+
+    // Two or three digits of the deviation.
+    private static int ChooseDecimals(double deviation) =>
+        deviation > 0 ? (int)Math.Ceiling(1.7 - Math.Log10(deviation)) : 1;
+
+    private static string WriteShare(CountAndShare figure)
+    {
+        var count = ResultText.Count(figure.Count);
+        return double.IsNaN(figure.Share) ? count : $"{count} ({ResultText.Fixed(100 * figure.Share, 1)})";
+    }
+
+    private static string WriteMean(MeanAndDeviation figure, int decimals)
+    {
+        if (double.IsNaN(figure.Mean + figure.Deviation))
+            return ResultText.None;
+        return $"{ResultText.Fixed(figure.Mean, decimals)} ({ResultText.Fixed(figure.Deviation, decimals)})";
+    }
+
+    private static string WriteMedian(Quartiles figure, int decimals)
+    {
+        var median = WriteQuartile(figure.Median, decimals);
+        if (double.IsNaN(figure.Lower + figure.Upper))
+            return median;
+        return $"{median} ({WriteQuartile(figure.Lower, decimals)} to {WriteQuartile(figure.Upper, decimals)})";
+    }
+
+    private static string WriteQuartile(double value, int decimals)
+    {
+        if (double.IsNaN(value))
+            return ResultText.None;
+        return ResultText.Fixed(value, double.IsInteger(value) ? 0 : Math.Max(1, decimals));
+    }
+}
+
+/// <param name="Share">From 0 to 1.</param>
+internal sealed record CountAndShare(double Count, double Share);
+
+internal sealed record MeanAndDeviation(double Mean, double Deviation);
+
+internal sealed record Quartiles(double Lower, double Median, double Upper);
