@@ -1,3 +1,4 @@
+using FedActors.Reports;
 using Spectre.Console;
 
 namespace FedActors.Cli;

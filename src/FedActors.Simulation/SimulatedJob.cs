@@ -3,7 +3,6 @@ using System.Numerics;
 using FedActors.Actors.Configuration;
 using FedActors.Analyses;
 using FedActors.Analyses.Checks;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;

@@ -14,6 +14,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.TableOne;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;

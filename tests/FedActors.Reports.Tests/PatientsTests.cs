@@ -1,7 +1,7 @@
 using FedActors.Analyses.Tables;
 using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Reports.Comparisons;
+using FedActors.Reports.TableOne;
 
 namespace FedActors.Reports.Tests;
 

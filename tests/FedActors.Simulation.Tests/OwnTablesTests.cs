@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
+using FedActors.Reports;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
+using FedActors.Reports.Papers;
 
 namespace FedActors.Reports.Comparisons;
 

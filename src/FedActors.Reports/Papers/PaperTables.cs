@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.Reports.TableOne;
 
 namespace FedActors.Reports.Papers;
 

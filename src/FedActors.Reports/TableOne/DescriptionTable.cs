@@ -1,3 +1,7 @@
+using FedActors.Analyses.Describe;
+using FedActors.Core.Studies;
+using FedActors.Reports.Papers;
+
 namespace FedActors.Reports.TableOne;
 
 /// <summary>The Table 1 of the analysis <c>describe</c>: all patients, each group, and the tests.</summary>

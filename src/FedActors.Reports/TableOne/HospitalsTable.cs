@@ -1,4 +1,7 @@
 using System.Globalization;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Jobs;
+using FedActors.Reports.Papers;
 
 namespace FedActors.Reports.TableOne;
 

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using FedActors.Reports.Papers;
+
 namespace FedActors.Reports.TableOne;
 
 /// <summary>Builds the rows of a Table 1. Every table of patients has these labels and this rounding. Each list of

@@ -1,3 +1,6 @@
+using FedActors.Core.Studies;
+using FedActors.Reports.Papers;
+
 namespace FedActors.Reports.TableOne;
 
 /// <summary>The Table 1 of a training: the patients that trained the model.</summary>
