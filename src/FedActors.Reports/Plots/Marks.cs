@@ -19,6 +19,3 @@ public sealed record Dot(double X, double Y, Interval? Bar = null, string Note =
 /// <summary>A line of numbers below a survival curve.</summary>
 /// <param name="CountAt">The patients under observation at a time.</param>
 public sealed record RiskLine(string Style, Func<double, double> CountAt);
-
-/// <summary>A dot in the row of a table.</summary>
-public sealed record RowDot(double Value, string Style);
