@@ -30,7 +30,9 @@ Task("Performance").IsDependentOn("Build").Does(() =>
         `dotnet cake --target=Performance` wrote this page from one run on {DateTime.UtcNow:yyyy-MM-dd}, with {Environment.ProcessorCount} cores and no GPU.
         All nodes shared this machine, so the times include no network. Run the target to get your own figures.
 
-        | what | `fedactors …` | measured |
+        `bench` stands for `dotnet run -c Release --project tests/FedActors.Benchmarks --`. The other commands are those of `fedactors`.
+
+        | what | command | measured |
         |---|---|---|
         {string.Join('\n', rows)}
 
@@ -40,14 +42,17 @@ Task("Performance").IsDependentOn("Build").Does(() =>
 // "describe" gets the numbers of the command's JSON, and the seconds from its start to its end.
 string Measure(string what, string command, Func<Func<string, double>, double, string> describe)
 {
+    var call = command.StartsWith("bench ")
+        ? $"tests/FedActors.Benchmarks/bin/{configuration}/net10.0/FedActors.Benchmarks.dll {command["bench ".Length..]}"
+        : $"src/FedActors.Cli/bin/{configuration}/net10.0/fedactors.dll {command}";
     var clock = Stopwatch.StartNew();
     var settings = new ProcessSettings
     {
-        Arguments = $"src/FedActors.Cli/bin/{configuration}/net10.0/fedactors.dll {command} --json",
+        Arguments = $"{call} --json",
         RedirectStandardOutput = true,
     };
     if (StartProcess("dotnet", settings, out var output) != 0)
-        throw new CakeException($"'fedactors {command}' has failed.");
+        throw new CakeException($"'{command}' has failed.");
     var document = JsonNode.Parse(string.Join('\n', output));
     var measured = describe(key => (double)document[key], clock.Elapsed.TotalSeconds);
     return $"| {what} | `{command.Split(" --out ")[0]}` | {measured} |";

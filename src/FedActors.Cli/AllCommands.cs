@@ -13,12 +13,13 @@ internal sealed class AllCommands
 {
     private static readonly Dictionary<string, string> RemovedCommands = new(StringComparer.Ordinal)
     {
+        ["bench"] = "In a checkout, run: dotnet run -c Release --project tests/FedActors.Benchmarks -- NAME [options]",
         ["stats"] = "Write analysis = describe in the job. Run it with 'fedactors simulate' or 'fedactors job run'.",
     };
 
     private readonly CommandShell _shell;
 
-    public AllCommands(Terminal terminal, Simulate simulate, IReadOnlyList<Benchmark> benchmarks)
+    public AllCommands(Terminal terminal, Simulate simulate)
     {
         var json = CommandShell.Json();
         var root = new RootCommand(
@@ -45,8 +46,6 @@ internal sealed class AllCommands
         };
         foreach (var group in OperatorCommands.Create(terminal, json))
             root.Add(group);
-        if (benchmarks.Count > 0)
-            root.Add(Benchmark.Group(terminal, benchmarks, json));
         _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.")
         {
             Overview = CommandOverview.Write(root.Description!),

@@ -3,7 +3,7 @@ using FedActors.Actors.Backups;
 using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -6,7 +6,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Data;
 using FedActors.Data.Programs;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

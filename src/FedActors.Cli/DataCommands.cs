@@ -14,7 +14,7 @@ using FedActors.Data.Queries;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
 using Spectre.Console;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

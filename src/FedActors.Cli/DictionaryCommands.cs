@@ -5,7 +5,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Data;
 using FedActors.Data.Drafting;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

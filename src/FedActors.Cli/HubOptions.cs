@@ -1,5 +1,5 @@
 using System.CommandLine;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -5,7 +5,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Simulation;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -4,7 +4,7 @@ using FedActors.Actors.Membership;
 using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -7,7 +7,7 @@ using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

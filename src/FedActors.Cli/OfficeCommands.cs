@@ -4,7 +4,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

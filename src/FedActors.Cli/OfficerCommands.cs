@@ -5,7 +5,7 @@ using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Officer;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

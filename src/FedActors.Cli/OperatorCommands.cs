@@ -7,7 +7,7 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Simulation.Results;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

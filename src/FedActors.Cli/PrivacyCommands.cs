@@ -8,7 +8,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Reports;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

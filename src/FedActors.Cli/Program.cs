@@ -6,11 +6,10 @@ using FedActors.Simulation;
 using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-return await new AllCommands(Terminal.OfProcess(), SimulationRun.RunAsync, Benchmarks.All)
-    .RunAsync(args, interrupted.Token);
+return await new AllCommands(Terminal.OfProcess(), SimulationRun.RunAsync).RunAsync(args, interrupted.Token);
 
 // The first signal cancels the command, which then says what it kept. A second signal ends the process at once. After
-// five seconds the process ends anyway: a benchmark ignores the cancellation.
+// five seconds the process ends anyway: a long computation may ignore the cancellation.
 void Stop(PosixSignalContext signal)
 {
     if (interrupted.IsCancellationRequested)

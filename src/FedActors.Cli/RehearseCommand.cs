@@ -2,7 +2,7 @@ using System.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -4,7 +4,7 @@ using FedActors.Actors.Site;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
 using FedActors.Officer;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
 using FedActors.Simulation.Results;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

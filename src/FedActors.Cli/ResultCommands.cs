@@ -1,7 +1,7 @@
 using System.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -10,7 +10,7 @@ using FedActors.Reports.Papers;
 using FedActors.Simulation;
 using FedActors.Simulation.Results;
 using Spectre.Console;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -1,48 +1,54 @@
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Running;
 using FedActors.Benchmarks;
+using FedActors.CommandLine;
+
+// NAME --help shows the options of these.
+if (args is [var name, ..] && BenchmarkCommands.All.Any(benchmark => benchmark.Name == name))
+    return await BenchmarkCommands.RunAsync(Terminal.OfProcess(), BenchmarkCommands.All, args);
 
 // rounds HOSPITALS PARAMETERS ROUNDS [secure]
 if (args is ["rounds", var hospitals, var parameters, var rounds, ..])
 {
     await RoundBench.RunAsync(int.Parse(hospitals), int.Parse(parameters), int.Parse(rounds), args is [.., "secure"]);
-    return;
+    return 0;
 }
 
 // data PATIENTS [FILE], or data-without-ids PATIENTS [FILE]
 if (args is ["data" or "data-without-ids", var patients, ..])
 {
     await DataBench.RunAsync(int.Parse(patients), args is [_, _, var file] ? file : null, hasIds: args[0] == "data");
-    return;
+    return 0;
 }
 
 // trainer PARAMETERS ROUNDS
 if (args is ["trainer", var weights, var times])
 {
     await TrainerBench.RunAsync(int.Parse(weights), int.Parse(times));
-    return;
+    return 0;
 }
 
 // transfer MEGABYTES
 if (args is ["transfer", var megabytes])
 {
     await ConnectionBench.TransferAsync(int.Parse(megabytes));
-    return;
+    return 0;
 }
 
 // crowd HOSPITALS ROUNDS [secure]
 if (args is ["crowd", var crowd, var turns, ..])
 {
     await ConnectionBench.CrowdAsync(int.Parse(crowd), int.Parse(turns), args is [.., "secure"]);
-    return;
+    return 0;
 }
 
 if (args is ["crowd-sites", var folder, var port, var sites, var sums])
 {
     await ConnectionBench.RunSitesAsync(folder, int.Parse(port), int.Parse(sites), sums == "secure");
-    return;
+    return 0;
 }
 
 // Each benchmark is built as a separate program with all its dependencies. That can exceed the default of two minutes.
 var config = ManualConfig.Create(DefaultConfig.Instance).WithBuildTimeout(TimeSpan.FromMinutes(10));
 BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args, config);
+return 0;

@@ -2,8 +2,8 @@
 """Sets FedActors beside numpy and torch: the same work, one after the other on one machine, CPU time, median of seven.
 
 Needs Python 3 with numpy on OpenBLAS (Debian: apt-get install python3-numpy libopenblas0-pthread; without the second a
-matrix product is twenty times slower), for epochs also python3-torch, and a built command line:
-    dotnet build -c Release src/FedActors.Cli
+matrix product is twenty times slower), for epochs also python3-torch, and the built benchmarks:
+    dotnet build -c Release tests/FedActors.Benchmarks
     python3 tests/FedActors.Benchmarks/compare.py [mean median trimmed-mean krum logistic-regression mlp
                                                    epoch-logistic-regression epoch-mlp]
 Peers run on one thread; of the kernels that OpenBLAS may choose from, and with memory kept or given back, the fastest counts."""
@@ -16,8 +16,8 @@ N, D = 100, 1_000_000
 
 
 def fedactors(*arguments):
-    program = os.path.join(ROOT, "src/FedActors.Cli/bin/Release/net10.0/fedactors.dll")
-    run = subprocess.run(["dotnet", program, "bench", *arguments, "--json"], capture_output=True, text=True, check=True)
+    program = os.path.join(ROOT, "tests/FedActors.Benchmarks/bin/Release/net10.0/FedActors.Benchmarks.dll")
+    run = subprocess.run(["dotnet", program, *arguments, "--json"], capture_output=True, text=True, check=True)
     return json.loads(run.stdout)
 
 
@@ -116,7 +116,7 @@ def simulation(np, rng, model, hospitals=1000, rows=50, features=30, batch=10, h
 
 
 def made_up(np, rng, model):
-    """As fedactors bench training: logistic regression in binary64, a perceptron in binary32."""
+    """As the benchmark training: logistic regression in binary64, a perceptron in binary32."""
     rows, features, batch, classes = (10_000, 784, 64, 10) if model == "mlp" else (5_000, 30, 32, 2)
     x = rng.uniform(-1, 1, (rows, features)).astype(np.float32 if model == "mlp" else np.float64)
     return x, rng.integers(0, classes, rows), [rng.permutation(rows)[at:at + batch] for at in range(0, rows, batch)]

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.CommandLine;
@@ -18,7 +17,6 @@ public sealed class CommandLineTests
 {
     private readonly FakeTimeProvider _clock = new();
     private readonly Dictionary<string, string> _variables = [];
-    private readonly List<Benchmark> _benchmarks = [];
     private StringWriter _output = null!;
     private StringWriter _progress = null!;
     private SimulationOptions? _asked;
@@ -28,7 +26,6 @@ public sealed class CommandLineTests
     {
         (_output, _progress, _asked) = (new StringWriter(), new StringWriter(), null);
         _variables.Clear();
-        _benchmarks.Clear();
     }
 
     [Test]
@@ -286,11 +283,9 @@ public sealed class CommandLineTests
     [TestCase("simulate --help", "fedactors simulate samples/breast-tumour/job.conf")]
     [TestCase("simulate --help", "Example:")]
     [TestCase("simulate --help", "--json")]
-    [TestCase("bench --help", "fedactors bench sums --times 3")]
-    [TestCase("bench sums --help", "fedactors bench sums --times 3")]
+    [TestCase("job --help", "fedactors job run")]
     public async Task Help_ends_with_an_example(string args, string expected)
     {
-        _benchmarks.Add(Sums());
         Assert.That(await Run(args.Split(' ')), Is.Zero);
         Assert.That(_output.ToString(), Does.Contain(expected));
         Assert.That(_output.ToString().TrimEnd(), Does.Match(@"Examples?:(\n  fedactors .*)+$"));
@@ -305,6 +300,7 @@ public sealed class CommandLineTests
         Assert.That(Lines(_output).Max(line => line.Length), Is.AtMost(100));
     }
 
+    [TestCase("bench", "tests/FedActors.Benchmarks")]
     [TestCase("stats", "analysis = describe")]
     public async Task A_removed_command_is_an_error_that_names_its_successor(string command, string successor)
     {
@@ -320,53 +316,6 @@ public sealed class CommandLineTests
             Is.Zero);
         Assert.That(_progress.ToString(), Is.Empty);
     }
-
-    [Test]
-    public async Task A_benchmark_prints_its_record_or_one_json_document()
-    {
-        _benchmarks.Add(Sums());
-        Assert.That(await Run("bench", "sums", "--times", "3"), Is.Zero);
-        Assert.That(Lines(_output), Is.EqualTo((string[])["times                    3", "meanMs                   –"]));
-
-        Clear();
-        _benchmarks.Add(Sums());
-        Assert.That(await Run("bench", "sums", "--times", "3", "--json"), Is.Zero);
-        Assert.That(JsonNode.Parse(_output.ToString())!.ToJsonString(), Is.EqualTo("""{"times":3,"meanMs":null}"""));
-    }
-
-    [Test]
-    public async Task A_benchmark_prints_each_nested_value_on_its_own_line_without_quotes()
-    {
-        _benchmarks.Add(new Benchmark("parts", "Has parts.", "fedactors bench parts", [], (_, _) =>
-            Task.FromResult<object>(new { Rule = "mean", Sums = new { Ms = 1.5 }, Sizes = new[] { 3, 4 } })));
-        await Run("bench", "parts");
-        Assert.That(Lines(_output).Select(line => (line[..24].TrimEnd(), line[25..])), Is.EqualTo(
-            ((string, string)[])[("rule", "mean"), ("sums.ms", "1.5"), ("sizes[0]", "3"), ("sizes[1]", "4")]));
-    }
-
-    [TestCase("FA-1005  0.9 is out of range.|At most 3 of 10 hospitals may drop out|0 to 0.3", "secagg --hospitals 10 --dropout 0.9")]
-    [TestCase("FA-1005  -0.1 is out of range.", "secagg --dropout -0.1")]
-    [TestCase("FA-1010|'best'|'median' 'trimmed-mean'", "aggregation --rule best")]
-    public async Task Invalid_benchmark_arguments_are_refused_with_one_fault_and_a_remedy(string expected, string args)
-    {
-        _benchmarks.AddRange(Benchmarks.All);
-        Assert.That(await Run(["bench", .. args.Split(' ')]), Is.EqualTo(4));
-        Assert.That(Lines(_progress), Has.Length.EqualTo(3));
-        foreach (var part in expected.Split('|'))
-            Assert.That(_progress.ToString(), Does.Contain(part));
-    }
-
-    [Test]
-    public async Task A_benchmark_without_its_option_is_a_usage_fault()
-    {
-        _benchmarks.Add(Sums());
-        Assert.That(await Run("bench", "sums"), Is.EqualTo(4));
-        Assert.That(_progress.ToString(), Does.Contain("--times").And.Contain("fedactors bench sums --help"));
-    }
-
-    [Test]
-    public async Task There_is_no_bench_command_while_there_is_no_benchmark() =>
-        Assert.That(await Run("bench", "sums", "--times", "3"), Is.EqualTo(4));
 
     [Test]
     public async Task A_terminal_shows_the_last_rounds_in_a_live_table()
@@ -426,8 +375,7 @@ public sealed class CommandLineTests
             {
                 _asked = options;
                 return Task.FromResult(train(observer, _clock));
-            },
-            _benchmarks).RunAsync(args);
+            }).RunAsync(args);
     }
 
     private static RunOutcome Train(IRunObserver observer, FakeTimeProvider clock) =>
@@ -449,14 +397,6 @@ public sealed class CommandLineTests
         new Fault(FaultNumber.ValueOutOfRange, "0 is out of range.",
             "job.conf: job.training.rounds", "Write a whole number from 1 to 10."),
         new Fault(FaultNumber.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower job.cohort.minimum."));
-
-    private static Benchmark Sums()
-    {
-        var times = new Option<int>("--times") { Required = true, Description = "How often." };
-        return new Benchmark(
-            "sums", "Adds.", "fedactors bench sums --times 3", [times],
-            (parsed, _) => Task.FromResult<object>(new { Times = parsed.GetValue(times), MeanMs = double.NaN }));
-    }
 
     private string[] Row(string start) =>
         Lines(_output).First(line => line.TrimStart().StartsWith(start, StringComparison.Ordinal))

@@ -100,7 +100,7 @@ public sealed partial class ReferenceTests
     {
         var console = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
         var terminal = new Terminal(console, console, IsLive: false, _ => null, TimeProvider.System);
-        return new AllCommands(terminal, SimulationRun.RunAsync, Benchmarks.All).Root;
+        return new AllCommands(terminal, SimulationRun.RunAsync).Root;
     }
 
     [GeneratedRegex("```sh.*?```", RegexOptions.Singleline)]

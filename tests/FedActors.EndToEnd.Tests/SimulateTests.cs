@@ -93,17 +93,6 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void A_secure_sum_is_measured_and_right()
-    {
-        using var result = JsonDocument.Parse(Fedactors.Run(
-            "bench", "secagg", "--hospitals", "5", "--parameters", "2000", "--dropout", "0.2", "--json").Output);
-        string[] contract =
-            ["hospitals", "parameters", "dropout", "clientCpuMs", "serverCpuMs", "bytesUpPerHospital", "sumVerified"];
-        Assert.That(result.RootElement.EnumerateObject().Select(property => property.Name), Is.SupersetOf(contract));
-        Assert.That(result.RootElement.GetProperty("sumVerified").GetBoolean());
-    }
-
-    [Test]
     public void Two_hundred_rounds_reach_the_figures_of_the_table()
     {
         Assert.That(Fedactors.RunHere("simulate", Job, "--out", Out(), "--rounds", "200", "--json").ExitCode, Is.Zero);

@@ -45,7 +45,7 @@ public static class Fedactors
             Terminal.ConsoleOn(output, plain: true, colours: false),
             Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
             Environment.GetEnvironmentVariable, TimeProvider.System);
-        var exit = new AllCommands(terminal, SimulationRun.RunAsync, Benchmarks.All).RunAsync(arguments);
+        var exit = new AllCommands(terminal, SimulationRun.RunAsync).RunAsync(arguments);
         return (exit.GetAwaiter().GetResult(), output.ToString(), error.ToString());
     }
 

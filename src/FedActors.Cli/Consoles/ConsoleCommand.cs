@@ -3,7 +3,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Actors.Storage;
 using FedActors.Consoles;
 using FedActors.Core.Faults;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli.Consoles;
 

@@ -3,7 +3,7 @@ using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli.Consoles;
 

@@ -1,18 +1,30 @@
 using System.CommandLine;
 using FedActors.Actors.Configuration;
+using FedActors.CommandLine;
 using FedActors.Core.Faults;
 using FedActors.Core.Jobs;
 using FedActors.Core.SecureAggregation;
-using FedActors.Simulation.Benchmarks;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
-namespace FedActors.Cli;
+namespace FedActors.Benchmarks;
 
-/// <summary>All benchmarks of the command line.</summary>
-internal static class Benchmarks
+/// <summary>The benchmarks that have named options, and print their result as text or JSON.</summary>
+internal static class BenchmarkCommands
 {
+    public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
+
     public static IReadOnlyList<Benchmark> All { get; } =
         [Simulation(), Training(), SecureSum(), Aggregation()];
+
+    /// <returns>The exit code.</returns>
+    public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
+    {
+        var json = CommandShell.Json();
+        var root = new RootCommand("Measures the speed of this machine.") { json };
+        foreach (var benchmark in benchmarks)
+            root.Add(benchmark.ToCommand(terminal, json));
+        return new CommandShell(terminal, root, Program, "Nothing is kept.").RunAsync(args);
+    }
 
     private static Benchmark Simulation()
     {
@@ -23,7 +35,7 @@ internal static class Benchmarks
         return new Benchmark(
             "simulation",
             "Measures training rounds of many simulated hospitals in this process.",
-            "fedactors bench simulation --hospitals 1000 --rounds 50",
+            "--hospitals 1000 --rounds 50",
             [hospitals, rounds, model],
             async (parsed, cancel) => await SimulationBench.RunAsync(
                 parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), cancel));
@@ -36,7 +48,7 @@ internal static class Benchmarks
         return new Benchmark(
             "training",
             "Measures one pass over generated patients on one thread.",
-            "fedactors bench training --model mlp --dp",
+            "--model mlp --dp",
             [model, @private],
             (parsed, _) => Task.FromResult<object>(
                 TrainingBench.Run(KindOf(parsed, model), parsed.GetValue(@private))));
@@ -58,7 +70,7 @@ internal static class Benchmarks
         return new Benchmark(
             "aggregation",
             "Measures how fast updates in memory are combined by a mean or a robust rule.",
-            "fedactors bench aggregation --vectors 100 --parameters 1000000 --rule median",
+            "--vectors 100 --parameters 1000000 --rule median",
             [vectors, parameters, rule],
             (parsed, _) => Task.FromResult<object>(
                 AggregationBench.Run(parsed.GetValue(vectors), parsed.GetValue(parameters), parsed.GetValue(rule)!)));
@@ -74,7 +86,7 @@ internal static class Benchmarks
         return new Benchmark(
             "secagg",
             "Measures one secure sum in memory: the cost for a hospital and for the hub. Also checks the sum.",
-            "fedactors bench secagg --hospitals 100 --parameters 1000000 --dropout 0.1",
+            "--hospitals 100 --parameters 1000000 --dropout 0.1",
             [hospitals, parameters, dropout, seed],
             (parsed, _) => Task.FromResult<object>(SecureAggregationBench.Run(
                 parsed.GetValue(hospitals), parsed.GetValue(parameters),

@@ -9,7 +9,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Rounds;
 
-namespace FedActors.Simulation.Benchmarks;
+namespace FedActors.Benchmarks;
 
 /// <summary>The cost of one pass over made-up patients on one thread: median CPU time in milliseconds.</summary>
 /// <param name="EpochMs">A pass without privacy.</param>

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace FedActors.Simulation.Benchmarks;
+namespace FedActors.Benchmarks;
 
 /// <summary>CPU time of the calling thread. If the system cannot measure single threads, CPU time of the
 /// process.</summary>

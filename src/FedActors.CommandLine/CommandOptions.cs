@@ -1,9 +1,9 @@
 using System.CommandLine;
 
-namespace FedActors.Cli;
+namespace FedActors.CommandLine;
 
 /// <summary>Declares options. Each has a name, a placeholder for its value in the help, and a description.</summary>
-internal static class CommandOptions
+public static class CommandOptions
 {
     public static Option<bool> Switch(string name, string description) => new(name) { Description = description };
 

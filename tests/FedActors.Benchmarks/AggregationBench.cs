@@ -1,7 +1,7 @@
 using FedActors.Core.Aggregation;
 using FedActors.Core.Numerics;
 
-namespace FedActors.Simulation.Benchmarks;
+namespace FedActors.Benchmarks;
 
 /// <summary>The cost of the hub's arithmetic on single updates, on one thread.</summary>
 /// <param name="Vectors">The number of updates.</param>

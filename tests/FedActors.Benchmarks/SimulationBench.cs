@@ -6,8 +6,9 @@ using FedActors.Core.Evaluation;
 using FedActors.Core.Identity;
 using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Simulation;
 
-namespace FedActors.Simulation.Benchmarks;
+namespace FedActors.Benchmarks;
 
 /// <summary>The cost of rounds with actors and all hospitals in one process.</summary>
 /// <param name="ClientsPerCpuSecond">Hospital-rounds per second of CPU time over all threads.</param>

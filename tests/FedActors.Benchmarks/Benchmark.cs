@@ -2,29 +2,22 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.CommandLine;
 using FedActors.Core.Evaluation;
 using FedActors.Reports;
 
-namespace FedActors.Cli;
+namespace FedActors.Benchmarks;
 
-/// <summary>One command of <c>fedactors bench</c>. To add one, add it to <see cref="Benchmarks.All"/>.</summary>
-/// <param name="Example">A whole command line.</param>
+/// <summary>A measurement with options and a result in JSON. <see cref="BenchmarkCommands.All"/> lists them.</summary>
+/// <param name="Example">The options of a typical call.</param>
 /// <param name="Run">Returns a record. Its properties are printed as text or as JSON.</param>
 internal sealed record Benchmark(
     string Name, string Description, string Example,
     ImmutableArray<Option> Options, Func<ParseResult, CancellationToken, Task<object>> Run)
 {
-    public static Command Group(Terminal terminal, IEnumerable<Benchmark> benchmarks, Option<bool> json)
+    public Command ToCommand(Terminal terminal, Option<bool> json)
     {
-        var group = new Command("bench", "Measures the speed of this machine.");
-        foreach (var benchmark in benchmarks)
-            group.Add(benchmark.ToCommand(terminal, json));
-        return group;
-    }
-
-    private CommandWithExample ToCommand(Terminal terminal, Option<bool> json)
-    {
-        var command = new CommandWithExample(Name, Description, Example);
+        var command = new CommandWithExample(Name, Description, $"{BenchmarkCommands.Program} {Name} {Example}");
         foreach (var option in Options)
             command.Add(option);
         command.SetAction(async (parsed, cancellation) =>

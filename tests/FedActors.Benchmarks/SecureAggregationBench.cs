@@ -7,7 +7,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.SecureAggregation;
 using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
 
-namespace FedActors.Simulation.Benchmarks;
+namespace FedActors.Benchmarks;
 
 /// <summary>
 /// The cost of a round of the whole protocol in memory: the best value of several rounds. CPU time is for one thread.

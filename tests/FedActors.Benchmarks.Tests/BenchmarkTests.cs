@@ -1,0 +1,97 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using FedActors.CommandLine;
+
+namespace FedActors.Benchmarks.Tests;
+
+public sealed class BenchmarkTests
+{
+    [TestCase("noisyRatio", "training --model logistic-regression --dp")]
+    [TestCase("gigabytesPerSecond", "aggregation --vectors 20 --parameters 3000")]
+    [TestCase("clientsPerCpuSecond", "simulation --hospitals 20 --rounds 2 --model mlp")]
+    public async Task A_benchmark_prints_its_figures_as_json(string figure, string command)
+    {
+        var (exit, output, error) = await RunAsync($"{command} --json");
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That((double)JsonNode.Parse(output)![figure]!, Is.Positive);
+    }
+
+    [Test]
+    public async Task A_secure_sum_is_measured_and_right()
+    {
+        var run = await RunAsync("secagg --hospitals 5 --parameters 2000 --dropout 0.2 --json");
+
+        var result = JsonNode.Parse(run.Output)!.AsObject();
+        string[] contract =
+            ["hospitals", "parameters", "dropout", "clientCpuMs", "serverCpuMs", "bytesUpPerHospital", "sumVerified"];
+        Assert.That(result.Select(property => property.Key), Is.SupersetOf(contract));
+        Assert.That((bool)result["sumVerified"]!);
+    }
+
+    [Test]
+    public async Task A_benchmark_prints_its_record_or_one_json_document()
+    {
+        var text = await RunAsync("sums --times 3", CreateSums());
+        var json = await RunAsync("sums --times 3 --json", CreateSums());
+
+        Assert.That(Split(text.Output), Is.EqualTo(["times                    3", "meanMs                   –"]));
+        Assert.That(JsonNode.Parse(json.Output)!.ToJsonString(), Is.EqualTo("""{"times":3,"meanMs":null}"""));
+    }
+
+    [Test]
+    public async Task A_benchmark_prints_each_nested_value_on_its_own_line_without_quotes()
+    {
+        var result = new { Rule = "mean", Sums = new { Ms = 1.5 }, Sizes = new List<int> { 3, 4 } };
+
+        var run = await RunAsync("parts", new Benchmark("parts", "", "", [], (_, _) => Task.FromResult<object>(result)));
+
+        Assert.That(Split(run.Output).Select(line => $"{line[..24].TrimEnd()}={line[25..]}"),
+            Is.EqualTo(["rule=mean", "sums.ms=1.5", "sizes[0]=3", "sizes[1]=4"]));
+    }
+
+    [TestCase("FA-1005  0.9 is out of range.|At most 3 of 10 hospitals may drop out|0 to 0.3", "secagg --hospitals 10 --dropout 0.9")]
+    [TestCase("FA-1005  -0.1 is out of range.", "secagg --dropout -0.1")]
+    [TestCase("FA-1010|'best'|'logistic-regression' 'mlp'", "training --model best")]
+    public async Task Invalid_arguments_are_refused_with_one_fault_and_a_remedy(string expected, string command)
+    {
+        var (exit, _, error) = await RunAsync(command);
+
+        Assert.That(exit, Is.EqualTo(4));
+        Assert.That(Split(error), Has.Length.EqualTo(3));
+        foreach (var part in expected.Split('|'))
+            Assert.That(error, Does.Contain(part));
+    }
+
+    [Test]
+    public async Task A_benchmark_without_its_option_is_a_usage_fault()
+    {
+        var (exit, _, error) = await RunAsync("sums", CreateSums());
+
+        Assert.That(exit, Is.EqualTo(4));
+        Assert.That(error, Does.Contain("--times").And.Contain("-- sums --help"));
+    }
+
+    private static Benchmark CreateSums()
+    {
+        var times = new Option<int>("--times") { Required = true };
+        return new Benchmark("sums", "Adds.", "--times 3", [times],
+            (parsed, _) => Task.FromResult<object>(new { Times = parsed.GetValue(times), MeanMs = double.NaN }));
+    }
+
+    private static string[] Split(string text) => text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n');
+
+    private static async Task<Run> RunAsync(string command, Benchmark? only = null)
+    {
+        using var output = new StringWriter();
+        using var error = new StringWriter();
+        var terminal = new Terminal(
+            Terminal.ConsoleOn(output, plain: true, colours: false),
+            Terminal.ConsoleOn(error, plain: true, colours: false), IsLive: false, _ => null, TimeProvider.System);
+        var benchmarks = only is null ? BenchmarkCommands.All : [only];
+        var exit = await BenchmarkCommands.RunAsync(terminal, benchmarks, command.Split(' '));
+        return new Run(exit, output.ToString(), error.ToString());
+    }
+
+    private sealed record Run(int Exit, string Output, string Error);
+}
