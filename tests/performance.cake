@@ -19,10 +19,6 @@ Task("Performance").IsDependentOn("Build").Does(() =>
                 + $"for the hub; {found("bytesUpPerHospital") / 1e6:0.0} MB sent by a hospital"),
         Measure("One pass of a network with 203,530 weights over 10,000 rows", "bench training --model mlp --dp",
             (found, _) => $"{found("epochMs"):0} ms; with noise {found("noisyRatio"):0.0} times as long"),
-        Measure("The mean of 100 updates", "bench aggregation --vectors 100 --parameters 1000000",
-            (found, _) => $"{found("cpuMs"):0} ms"),
-        Measure("Their median", "bench aggregation --vectors 100 --parameters 1000000 --rule median",
-            (found, _) => $"{found("cpuMs"):0} ms"),
     ];
     System.IO.File.WriteAllText("docs/performance.md", $"""
         # Performance

@@ -7,7 +7,6 @@ namespace FedActors.Benchmarks.Tests;
 public sealed class BenchmarkTests
 {
     [TestCase("noisyRatio", "training --model logistic-regression --dp")]
-    [TestCase("gigabytesPerSecond", "aggregation --vectors 20 --parameters 3000")]
     [TestCase("clientsPerCpuSecond", "simulation --hospitals 20 --rounds 2 --model mlp")]
     public async Task A_benchmark_prints_its_figures_as_json(string figure, string command)
     {

@@ -13,8 +13,7 @@ internal static class BenchmarkCommands
 {
     public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
 
-    public static IReadOnlyList<Benchmark> All { get; } =
-        [Simulation(), Training(), SecureSum(), Aggregation()];
+    public static IReadOnlyList<Benchmark> All { get; } = [Simulation(), Training(), SecureSum()];
 
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
@@ -60,21 +59,6 @@ internal static class BenchmarkCommands
 
     private static ModelKind KindOf(ParseResult parsed, Option<string> model) =>
         parsed.GetValue(model) == Names.Of(ModelKind.Mlp) ? ModelKind.Mlp : ModelKind.LogisticRegression;
-
-    private static Benchmark Aggregation()
-    {
-        var vectors = Count("--vectors", "N", "Number of updates.", 100, 3, 10_000);
-        var parameters = Count("--parameters", "D", "Number of coordinates in an update.", 1_000_000, 1, 100_000_000);
-        var rule = WithDefault("--rule", "RULE", "How the updates are combined.", "mean");
-        rule.AcceptOnlyFromAmong([.. AggregationBench.Rules]);
-        return new Benchmark(
-            "aggregation",
-            "Measures how fast updates in memory are combined by a mean or a robust rule.",
-            "--vectors 100 --parameters 1000000 --rule median",
-            [vectors, parameters, rule],
-            (parsed, _) => Task.FromResult<object>(
-                AggregationBench.Run(parsed.GetValue(vectors), parsed.GetValue(parameters), parsed.GetValue(rule)!)));
-    }
 
     private static Benchmark SecureSum()
     {

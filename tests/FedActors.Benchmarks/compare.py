@@ -4,15 +4,13 @@
 Needs Python 3 with numpy on OpenBLAS (Debian: apt-get install python3-numpy libopenblas0-pthread; without the second a
 matrix product is twenty times slower), for epochs also python3-torch, and the built benchmarks:
     dotnet build -c Release tests/FedActors.Benchmarks
-    python3 tests/FedActors.Benchmarks/compare.py [mean median trimmed-mean krum logistic-regression mlp
-                                                   epoch-logistic-regression epoch-mlp]
+    python3 tests/FedActors.Benchmarks/compare.py [logistic-regression mlp epoch-logistic-regression epoch-mlp]
 Peers run on one thread; of the kernels that OpenBLAS may choose from, and with memory kept or given back, the fastest counts."""
 import json, os, signal, subprocess, sys, time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TASKS = ["mean", "median", "trimmed-mean", "krum", "logistic-regression", "mlp", "epoch-logistic-regression", "epoch-mlp"]
+TASKS = ["logistic-regression", "mlp", "epoch-logistic-regression", "epoch-mlp"]
 CORES = ["", "SKYLAKEX", "HASWELL"]
-N, D = 100, 1_000_000
 
 
 def fedactors(*arguments):
@@ -24,7 +22,7 @@ def fedactors(*arguments):
 def best_peer(name, peer="numpy"):
     """Milliseconds of one task of this file in a process of its own, by the fastest setting."""
     times = []
-    for core in CORES if name not in ("median", "trimmed-mean") else CORES[:1]:
+    for core in CORES:
         for memory in [{"MALLOC_MMAP_MAX_": "0", "MALLOC_TRIM_THRESHOLD_": "8000000000"}] + [{}] * name.startswith("epoch"):
             environment = {**os.environ, **memory, "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
             if core:
@@ -52,24 +50,7 @@ def task(name, peer):
 
     if name.startswith("epoch-"):
         return median_of((epoch if peer == "numpy" else torch_epoch)(np, rng, name.removeprefix("epoch-")))
-    if name in ("logistic-regression", "mlp"):
-        return median_of(simulation(np, rng, name), 3) / 1000
-    # np.median and np.sort are slow enough for a tenth of the coordinates, times ten, to be exact.
-    part = D // 10 if name in ("median", "trimmed-mean") else D
-    x = rng.standard_normal((N, part), dtype=np.float32)
-    if name == "mean":
-        w = np.full(N, 1 / N, np.float32)
-        return median_of(lambda: w @ x)
-    if name == "median":
-        return 10 * median_of(lambda: np.median(x, axis=0), 3)
-    if name == "trimmed-mean":
-        return 10 * median_of(lambda: np.sort(x, axis=0)[N // 10:-N // 10].mean(axis=0), 3)
-
-    def gram():
-        g = x @ x.T
-        squares = np.diag(g)
-        return squares[:, None] + squares[None, :] - 2 * g
-    return median_of(gram)
+    return median_of(simulation(np, rng, name), 3) / 1000
 
 
 def simulation(np, rng, model, hospitals=1000, rows=50, features=30, batch=10, hidden=64):
@@ -184,10 +165,6 @@ def main(chosen):
     def line(what, ours, theirs, unit, peer="numpy"):
         print(f"{what:<42} fedactors {ours:>10.3f} {unit}   {peer} {theirs:>10.3f} {unit}   {theirs / ours:>6.2f}x", flush=True)
 
-    for rule in ("mean", "median", "trimmed-mean", "krum"):
-        if rule in chosen:
-            ours = fedactors("aggregation", "--vectors", str(N), "--parameters", str(D), "--rule", rule)
-            line(f"{rule} of {N} x {D}", ours["cpuMs"], best_peer(rule), "ms")
     for model in ("logistic-regression", "mlp"):
         if model in chosen:
             ours = fedactors("simulation", "--hospitals", "1000", "--rounds", "50", "--model", model)

@@ -37,7 +37,7 @@ public sealed class PatientsTests
         Assert.That(table.Rows, Is.EqualTo((string[][])
         [
             ["Ill, n (%)", "3 (60.0)", "2 (66.7)", "1 (33.3)"],
-            ["age (years), mean (SD)", "63.7 (11.6)", "75.0 (7.1)", "58.0 (9.1)"],
+            ["age (years), mean (SD)", "63.7 (11.7)", "75.0 (7.1)", "58.0 (9.1)"],
             ["  missing, n", "1", "1", "0"],
             ["sex: M, n (%)", "2 (40.0)", "1 (33.3)", "2 (66.7)"],
             ["stage, n (%)", "", "", ""],

@@ -13,8 +13,10 @@ namespace FedActors.Actors.Tests.Data;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DatasetTests : IDisposable
 {
+    private const string AnyHash = "abababababababababababababababababababababababababababababababab";
+
     private const string Program = "model { kind = external, trainer = script, tensors = [\"weight 1\"], "
-        + "start = \"0000000000000000000000000000000000000000000000000000000000000000\" }";
+        + $"start = {AnyHash}, sha256 = {AnyHash} }}";
 
     private const string Declared = """
         dictionary {

@@ -115,9 +115,13 @@ public sealed class ProgramTrainerTests
     [Test]
     public async Task A_program_predicts_with_the_model_that_it_received(CancellationToken stop)
     {
-        await using var trainer = await TrainerOf("predicts");
+        await using var trainer = Trainer([Python, "trainer.py", "predicts"]);
+        var preparation = new Preparation([], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
+        var script = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3", "bias 1"] };
+        var job = Plan with { Model = preparation.In(script) };
+        await trainer.PrepareAsync(job, stop);
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
-        await trainer.TrainAsync(new TrainingTask(Plan, 1, model, 7), update, stop);
+        await trainer.TrainAsync(new TrainingTask(job, 1, model, 7), update, stop);
         var predictions = await trainer.PredictAsync(model, stop);
         Assert.That(predictions.Answers.ToArray(), Is.EqualTo(new double[] { 0.4, 0.5 }));
         Assert.That(predictions.Truth.Labels.ToArray(), Is.EqualTo(new double[] { 1, 0 }));
@@ -410,7 +414,8 @@ public sealed class ProgramTrainerTests
 
     private PatientFolder Patients()
     {
-        var records = MadeUpColumns.RecordsOf(5, new Column("age", [50, 60, 70, double.NaN, 90]));
+        var records = MadeUpColumns.RecordsOf(
+            5, new Column("age", [50, 60, 70, double.NaN, 90]), new Column("sick", [1, 0, 0, 1, 0]));
         return new PatientFolder(
             records with { Rows = [0, 1, 2], Patients = [0, 1, 2] }, records with { Rows = [3, 4], Patients = [0, 1] },
             _disk.Query(""));
@@ -490,10 +495,11 @@ public sealed class ProgramTrainerTests
     // A node that crashes loses its timers and its line, but leaves its program alone.
     private static void Crash(ProgramTrainer trainer)
     {
-        foreach (var name in (string[])["_idle", "_unused", "_line"])
-        {
-            var field = typeof(ProgramTrainer).GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)!;
-            ((IDisposable)field.GetValue(trainer)!).Dispose();
-        }
+        Read<ITimer>("_idle").Dispose();
+        Read<ITimer>("_unused").Dispose();
+        Read<ProgramSession>("_session").StopListening();
+
+        T Read<T>(string field) =>
+            (T)typeof(TaskRunner).GetField(field, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(trainer.Tasks)!;
     }
 }
