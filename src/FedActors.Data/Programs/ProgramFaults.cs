@@ -28,7 +28,8 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
     {
         var what = $"The result of the training program '{program.Name}' does not fit.";
         if (mayQuote)
-            return new(FaultNumber.TrainerResultUnfit, $"{what} {cause.Message}", program.Where, "Correct the program.");
+            return new(FaultNumber.TrainerResultUnfit, $"{what} {cause.Message}", program.Where,
+                "Correct the program.");
         return new(FaultNumber.TrainerResultUnfit,
             $"{what} Its weights have other names or shapes than the model, or are not finite, "
                 + "or its predictions or metrics do not fit the job.",

@@ -85,7 +85,8 @@ public sealed class HospitalsTable
         // A last single value takes no more room than the word "others".
         var shown = values.Count <= MostValues + 1 ? values : values[..MostValues];
         // Grades and stages have an order.
-        var ordered = shown.OrderBy(value => Column.NumberOf(Name(value))).ThenBy(Name, StringComparer.OrdinalIgnoreCase);
+        var ordered = shown.OrderBy(value => Column.NumberOf(Name(value)))
+            .ThenBy(Name, StringComparer.OrdinalIgnoreCase);
         foreach (var value in ordered)
             _rows.AddValue(Name(value), CountShares(row => ReadValue(row) == value, known));
         if (shown.Count < values.Count)
