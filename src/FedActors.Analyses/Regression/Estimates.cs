@@ -103,7 +103,8 @@ internal sealed class Estimates
         {
             if (!_method.IsGaussian)
                 return null;
-            return _method.ChooseErrors(_fit) == StandardErrors.Cluster ? _fit.Counts!.Patients - Rank : ResidualDf;
+            // A job that asks for robust errors gets R's coeftest, which counts rows. Unasked, the safer count applies.
+            return _method.Errors == StandardErrors.Automatic ? _fit.Counts!.Patients - Rank : ResidualDf;
         }
     }
 

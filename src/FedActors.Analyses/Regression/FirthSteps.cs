@@ -16,7 +16,11 @@ internal sealed class FirthInformationStep(FitMethod method, Fit fit) : IFitStep
 {
     public int Length => Derivatives.Measure(method.Columns);
 
-    public double[] Sum(PatientTable rows) => new NewtonStep(method, fit).Sum(rows);
+    public double[] Sum(PatientTable rows)
+    {
+        var point = fit.Search!.Propose();
+        return method.Differentiate(method.Prepare(rows, fit, point), fit, point).ToNumbers();
+    }
 
     public Fit Fold(double[]? totals)
     {
