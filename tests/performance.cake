@@ -19,10 +19,6 @@ Task("Performance").IsDependentOn("Build").Does(() =>
                 + $"for the hub; {found("bytesUpPerHospital") / 1e6:0.0} MB sent by a hospital"),
         Measure("One pass of a network with 203,530 weights over 10,000 rows", "bench training --model mlp --dp",
             (found, _) => $"{found("epochMs"):0} ms; with noise {found("noisyRatio"):0.0} times as long"),
-        Measure("The mean of 100 updates", "bench aggregation --vectors 100 --parameters 1000000",
-            (found, _) => $"{found("cpuMs"):0} ms"),
-        Measure("Their median", "bench aggregation --vectors 100 --parameters 1000000 --rule median",
-            (found, _) => $"{found("cpuMs"):0} ms"),
     ];
     System.IO.File.WriteAllText("docs/performance.md", $"""
         # Performance
@@ -30,7 +26,9 @@ Task("Performance").IsDependentOn("Build").Does(() =>
         `dotnet cake --target=Performance` wrote this page from one run on {DateTime.UtcNow:yyyy-MM-dd}, with {Environment.ProcessorCount} cores and no GPU.
         All nodes shared this machine, so the times include no network. Run the target to get your own figures.
 
-        | what | `fedactors …` | measured |
+        `bench` stands for `dotnet run -c Release --project tests/FedActors.Benchmarks --`. The other commands are those of `fedactors`.
+
+        | what | command | measured |
         |---|---|---|
         {string.Join('\n', rows)}
 
@@ -40,14 +38,17 @@ Task("Performance").IsDependentOn("Build").Does(() =>
 // "describe" gets the numbers of the command's JSON, and the seconds from its start to its end.
 string Measure(string what, string command, Func<Func<string, double>, double, string> describe)
 {
+    var call = command.StartsWith("bench ")
+        ? $"tests/FedActors.Benchmarks/bin/{configuration}/net10.0/FedActors.Benchmarks.dll {command["bench ".Length..]}"
+        : $"src/FedActors.Cli/bin/{configuration}/net10.0/fedactors.dll {command}";
     var clock = Stopwatch.StartNew();
     var settings = new ProcessSettings
     {
-        Arguments = $"src/FedActors.Cli/bin/{configuration}/net10.0/fedactors.dll {command} --json",
+        Arguments = $"{call} --json",
         RedirectStandardOutput = true,
     };
     if (StartProcess("dotnet", settings, out var output) != 0)
-        throw new CakeException($"'fedactors {command}' has failed.");
+        throw new CakeException($"'{command}' has failed.");
     var document = JsonNode.Parse(string.Join('\n', output));
     var measured = describe(key => (double)document[key], clock.Elapsed.TotalSeconds);
     return $"| {what} | `{command.Split(" --out ")[0]}` | {measured} |";

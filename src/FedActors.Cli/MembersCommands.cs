@@ -3,7 +3,7 @@ using FedActors.Actors.Api;
 using FedActors.Actors.Membership;
 using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -14,6 +14,7 @@ using FedActors.Core.Jobs;
 using FedActors.Core.Rounds;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.TableOne;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;
@@ -172,8 +173,7 @@ public static class SimulationRun
             Images = gallery,
             Pictures = trial.Pictures,
             Notes = [.. job.Notes.Except(result.Warnings.Select(warning => warning.Text)), .. remarks],
-            Characteristics = Characteristics.Of(
-                job.Cohort, file.Preparation, ResultText.Capital(words.Case), ResultText.Capital(story.Plural)),
+            PatientsByHospital = HospitalsTable.Write(job.Cohort, file.Preparation, ResultText.Capital(story.Plural)),
         };
         var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing } || job.Cohort.OfNoHospital.Count > 0;
         if (answers is not null && knowsMore && summary.Patients.HeldOut > 0)

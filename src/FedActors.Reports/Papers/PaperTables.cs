@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Evaluation;
 using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.Reports.TableOne;
 
 namespace FedActors.Reports.Papers;
 
@@ -27,7 +28,7 @@ public static class PaperTables
         if (result.Analysis == JobPlan.Train)
             return [];
         if (result.Analysis == JobPlan.Describe)
-            return result.Privacy.Epsilon is null ? [new TableOneText(result).Write()] : [];
+            return [DescriptionTable.Write(result)];
         // The main answer comes first.
         TextTable?[] tables = result.Formula is null
             ? [WriteMetrics(result), WriteTerms(result)]
