@@ -6,7 +6,7 @@ using FedActors.Hosting;
 namespace FedActors.TestKit;
 
 /// <summary>Waits for log lines of actor systems, or collects them to explain a failed test.</summary>
-internal static class LogLine
+public static class LogLine
 {
     /// <summary>Collects a node's log lines from now on.</summary>
     /// <param name="name">The name that labels each line.</param>

@@ -3,7 +3,7 @@ using Akka.TestKit;
 namespace FedActors.TestKit;
 
 /// <summary>Forwards Akka.TestKit's assertions to NUnit.</summary>
-internal sealed class NUnitAssertions : ITestKitAssertions
+public sealed class NUnitAssertions : ITestKitAssertions
 {
     public static NUnitAssertions Instance { get; } = new();
 

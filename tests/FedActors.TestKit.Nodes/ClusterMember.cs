@@ -4,7 +4,7 @@ using FedActors.Hosting;
 namespace FedActors.TestKit;
 
 /// <summary>Waits for a node to become a member of the hub's cluster.</summary>
-internal static class ClusterMember
+public static class ClusterMember
 {
     /// <summary>Completes when the node is up. A node that has only joined does not count towards a majority.</summary>
     public static Task IsUp(Node node)

@@ -9,7 +9,7 @@ namespace FedActors.TestKit;
 /// A TCP proxy in front of a node, which a test can cut or slow down. Callers connect to 127.0.0.1. The node listens on
 /// the same port at <see cref="Behind"/>.
 /// </summary>
-internal sealed class Link : IDisposable
+public sealed class Link : IDisposable
 {
     /// <summary>Where the node listens.</summary>
     public const string Behind = "127.0.0.2";

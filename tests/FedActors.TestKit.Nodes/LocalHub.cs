@@ -11,7 +11,7 @@ namespace FedActors.TestKit;
 /// A hospital's connection to a hub in the same process. It can lose 3 % of the requests, repeat 3 %, and lose the
 /// replies to 3 %.
 /// </summary>
-internal sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
+public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
 {
     private static readonly Fault Lost = new(FaultNumber.HubUnreachable, "The question or its answer is lost.", "", "");
 

@@ -9,7 +9,7 @@ namespace FedActors.TestKit;
 /// The first log lines of a node. A test gets its node only after the start, when such a line may already be past.
 /// <see cref="LogLine.Of"/> would then wait in vain.
 /// </summary>
-internal sealed class NodeHistory : ILoggerProvider, ILogger
+public sealed class NodeHistory : ILoggerProvider, ILogger
 {
     private static readonly ConditionalWeakTable<Node, NodeHistory> Histories = [];
 

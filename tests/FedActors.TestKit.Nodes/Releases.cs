@@ -8,7 +8,7 @@ using FedActors.Core.Rounds;
 namespace FedActors.TestKit;
 
 /// <summary>Runs private training on a given model that clips, instead of creating the model from a plan.</summary>
-internal static class Releases
+public static class Releases
 {
     public static void Local(
         JobPlan plan, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients, long nominal,

@@ -7,7 +7,7 @@ using FedActors.Core.Identity;
 namespace FedActors.TestKit;
 
 /// <summary>A hospital's session with its hub, without the hospital.</summary>
-internal sealed class SiteLine : IAsyncDisposable
+public sealed class SiteLine : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 

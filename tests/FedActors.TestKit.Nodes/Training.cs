@@ -8,7 +8,7 @@ using FedActors.Core.Studies;
 namespace FedActors.TestKit;
 
 /// <summary>Asks a hospital's training worker as its agent does.</summary>
-internal static class Training
+public static class Training
 {
     public static JobTrainer.Result Run(
         ActorSystem system, HospitalSite site, RoundProtocol.RoundOffered offer, GlobalModel model)

@@ -6,7 +6,7 @@ namespace FedActors.TestKit;
 
 /// <summary>Shows each task to the test before it trains. The test may throw.</summary>
 /// <param name="instead">The job that the trainer prepares for; null for the offered one.</param>
-internal sealed class WatchedTrainer(ITrainer trainer, Func<TrainingTask, TrainingTask> watch, JobPlan? instead = null)
+public sealed class WatchedTrainer(ITrainer trainer, Func<TrainingTask, TrainingTask> watch, JobPlan? instead = null)
     : ITrainer
 {
     public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) =>

@@ -3,7 +3,7 @@ using FedActors.Analyses.Tables;
 namespace FedActors.TestKit;
 
 /// <summary>Columns as a query returns them.</summary>
-internal static class MadeUpColumns
+public static class MadeUpColumns
 {
     /// <param name="words">One for each row; null if it is missing.</param>
     public static Column Words(string name, params IEnumerable<string?> words)

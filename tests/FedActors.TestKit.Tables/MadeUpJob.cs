@@ -3,7 +3,7 @@ using FedActors.Simulation;
 namespace FedActors.TestKit;
 
 /// <summary>A job with 150 made-up patients at three hospitals, in a folder that is deleted after the test.</summary>
-internal sealed class MadeUpJob : IDisposable
+public sealed class MadeUpJob : IDisposable
 {
     private const string Training = "training { algorithm = fedavg, rounds = 3 }";
 

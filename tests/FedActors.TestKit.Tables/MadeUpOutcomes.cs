@@ -7,7 +7,7 @@ using FedActors.Core.Numerics;
 namespace FedActors.TestKit;
 
 /// <summary>Every kind of model, with made-up patients it can learn from.</summary>
-internal static class MadeUpOutcomes
+public static class MadeUpOutcomes
 {
     public static readonly string[] Models =
         ["logistic", "linear", "softmax", "cox", "mlp binary tanh", "mlp class relu", "mlp real tanh"];

@@ -4,7 +4,7 @@ using FedActors.Core.Numerics;
 namespace FedActors.TestKit;
 
 /// <summary>Patients from a seed, for tests of arithmetic.</summary>
-internal static class MadeUpPatients
+public static class MadeUpPatients
 {
     /// <summary>Normal features, labels drawn from a logistic model of them; both labels occur where
     /// there are two rows.</summary>

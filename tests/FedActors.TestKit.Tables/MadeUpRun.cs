@@ -14,7 +14,7 @@ using FedActors.Simulation;
 namespace FedActors.TestKit;
 
 /// <summary>A made-up run that resembles the breast-tumour job, for tests of the output that users see.</summary>
-internal static class MadeUpRun
+public static class MadeUpRun
 {
     public const string WeightsSha256 = "00ff000000000000000000000000000000000000000000000000000000000000";
 

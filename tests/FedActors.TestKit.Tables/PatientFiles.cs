@@ -6,7 +6,7 @@ using FedActors.Data.Queries;
 namespace FedActors.TestKit;
 
 /// <summary>A folder with the files of a test, and queries on them.</summary>
-internal sealed class PatientFiles : IDisposable
+public sealed class PatientFiles : IDisposable
 {
     public string Folder { get; } = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
 

@@ -3,7 +3,7 @@ using FedActors.Core.Jobs;
 namespace FedActors.TestKit;
 
 /// <summary>Plans under differential privacy, for tests of what hospitals compute.</summary>
-internal static class PrivatePlans
+public static class PrivatePlans
 {
     public static JobPlan Of(
         int features, PrivacyMode mode = PrivacyMode.PatientLocal, double noise = 1.2, double clip = 1, double rate = 1,

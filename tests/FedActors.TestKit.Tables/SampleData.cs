@@ -13,7 +13,7 @@ namespace FedActors.TestKit;
 /// The patients of the samples' queries, scaled by constants instead of statistics. Published figures were made with
 /// these constants, so they never change.
 /// </summary>
-internal static class SampleData
+public static class SampleData
 {
     /// <summary>A death within six months of a stroke, in SQL.</summary>
     public const string DeadAtSixMonths = "if(OCCODE IN (1, 2, 3, 4), OCCODE = 1, NULL)";

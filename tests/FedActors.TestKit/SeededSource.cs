@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.TestKit;
 
 /// <summary>Fast repeatable bits for goodness-of-fit tests, and nowhere else.</summary>
-internal sealed class SeededSource(ulong seed) : IRandomSource
+public sealed class SeededSource(ulong seed) : IRandomSource
 {
     private readonly SplitMix64 _stream = new(seed);
 

@@ -1,5 +1,6 @@
 using System.Numerics;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Tests.Numerics;
 

@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Tests.Privacy;
 

@@ -1,5 +1,6 @@
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Tests.Privacy;
 

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Reflection.Emit;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Tests.Privacy;
 

@@ -1,7 +1,7 @@
 using CsCheck;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Tests.Privacy;
 
@@ -178,7 +178,7 @@ public sealed class NoisyGridTests
     private static double[] Contribution(SplitMix64 random, int dimension, double clip)
     {
         // The length varies widely before clipping, and can be far above the clip.
-        var values = MadeUpPatients.Normals(random, dimension);
+        var values = Enumerable.Range(0, dimension).Select(_ => random.NextNormal()).ToArray();
         var size = Math.Pow(10, 6 * random.NextUniform() - 3);
         for (var i = 0; i < dimension; i++)
             values[i] *= size * clip;

@@ -1,6 +1,6 @@
 using CsCheck;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Tests.Privacy;
 

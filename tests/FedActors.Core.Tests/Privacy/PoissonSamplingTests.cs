@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Tests.Privacy;
 

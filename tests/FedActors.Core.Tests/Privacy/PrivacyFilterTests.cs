@@ -1,6 +1,7 @@
 using CsCheck;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Tests.Privacy;
 

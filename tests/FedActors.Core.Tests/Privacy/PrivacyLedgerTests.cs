@@ -1,7 +1,9 @@
 using CsCheck;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using static FedActors.Core.Tests.Privacy.Ledgers;
 
 namespace FedActors.Core.Tests.Privacy;

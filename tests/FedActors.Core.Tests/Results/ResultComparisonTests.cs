@@ -1,5 +1,5 @@
 using System.Text;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.Core.Tests.Results;
 

@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 
 namespace FedActors.Core.Tests.Steps;
 

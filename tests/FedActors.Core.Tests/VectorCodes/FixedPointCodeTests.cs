@@ -1,6 +1,6 @@
 using CsCheck;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Numerics;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.Tests.VectorCodes;
 

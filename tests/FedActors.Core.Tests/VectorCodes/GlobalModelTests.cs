@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Tests.VectorCodes;
 

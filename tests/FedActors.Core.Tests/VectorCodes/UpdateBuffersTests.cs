@@ -1,4 +1,4 @@
-using FedActors.Core.Aggregation;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Core.Tests.VectorCodes;
 

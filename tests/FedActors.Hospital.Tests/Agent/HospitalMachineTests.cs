@@ -17,7 +17,7 @@ public sealed class HospitalMachineTests : IDisposable
 
     public HospitalMachineTests()
     {
-        var hospital = Scenario.Name(1)[0];
+        var hospital = MadeUpStudy.NameHospitals(1)[0];
         _machine = new HospitalMachine(new HospitalSite(hospital, Data: new MadeUpData(hospital)), _models);
     }
 
@@ -74,7 +74,7 @@ public sealed class HospitalMachineTests : IDisposable
         var state = new AnalysisRun(plan, TrainingRounds.Alone(plan)).Start(GlobalModel.None);
         _models.Open(job).Add(state);
         var offer = new RoundProtocol.RoundOffered(
-            new RoundId(job, 1, 1), plan, PlanHash.Of(plan), state.Weights.Hash, Scenario.Name(4));
+            new RoundId(job, 1, 1), plan, PlanHash.Of(plan), state.Weights.Hash, MadeUpStudy.NameHospitals(4));
         Handle(offer with { AsksOnly = true, Findings = state.Findings.Hash }, Peer.Parent);
     }
 

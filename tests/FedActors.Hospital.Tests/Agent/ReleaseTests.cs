@@ -12,13 +12,13 @@ namespace FedActors.Hospital.Tests.Agent;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class ReleaseTests : IDisposable
 {
-    private readonly MadeUpStudy _study = new(Scenario.Name(4));
+    private readonly MadeUpStudy _study = new(MadeUpStudy.NameHospitals(4));
     private readonly MemoryReleases _releases = new();
     private readonly HospitalSite _site;
 
     public ReleaseTests()
     {
-        var hospital = Scenario.Name(1)[0];
+        var hospital = MadeUpStudy.NameHospitals(1)[0];
         _site = new HospitalSite(hospital, Data: new MadeUpData(hospital)) { Releases = _releases };
     }
 
@@ -89,7 +89,7 @@ public sealed class ReleaseTests : IDisposable
     private JobTrainer.Train CreateTask(JobPlan plan)
     {
         var run = new AnalysisRun(plan, TrainingRounds.Alone(plan));
-        var round = run.PlanRound(run.Start(GlobalModel.None), Scenario.Name(4));
+        var round = run.PlanRound(run.Start(GlobalModel.None), MadeUpStudy.NameHospitals(4));
         var offer = new RoundProtocol.RoundOffered(
             new RoundId(plan.Name, 1, 2), plan, PlanHash.Of(plan), round.State.Weights.Hash, round.Cohort);
         return new JobTrainer.Train(offer, round, default) { Permit = _study.Permit };

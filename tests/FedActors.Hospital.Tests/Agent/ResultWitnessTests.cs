@@ -18,7 +18,7 @@ public sealed class ResultWitnessTests : IDisposable
 {
     private const int Rounds = 3;
 
-    private static readonly ImmutableArray<HospitalId> Hospitals = Scenario.Name(4);
+    private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(4);
 
     private readonly MadeUpStudy _study = new(Hospitals);
     private readonly MemoryReleases _releases = new();

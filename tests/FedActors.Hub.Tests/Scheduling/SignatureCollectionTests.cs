@@ -11,7 +11,7 @@ namespace FedActors.Hub.Tests.Scheduling;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class SignatureCollectionTests : IDisposable
 {
-    private static readonly ImmutableArray<HospitalId> Hospitals = Scenario.Name(2);
+    private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(2);
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
 
     private readonly MadeUpStudy _study = new(Hospitals);

@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Tests.Identity;
 

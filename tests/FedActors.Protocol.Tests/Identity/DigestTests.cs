@@ -1,4 +1,4 @@
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Tests.Identity;
 

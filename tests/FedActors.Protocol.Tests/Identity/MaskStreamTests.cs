@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using CsCheck;
-using FedActors.Core.Identity;
-using FedActors.Core.Tests.SecureAggregation;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Tests.SecureSum;
 
 namespace FedActors.Protocol.Tests.Identity;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Tests.Identity;
 

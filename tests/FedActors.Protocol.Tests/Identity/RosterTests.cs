@@ -1,5 +1,5 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Protocol.Tests.Identity;
 

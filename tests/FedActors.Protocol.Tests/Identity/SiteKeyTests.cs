@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Protocol.Tests.Identity;
 

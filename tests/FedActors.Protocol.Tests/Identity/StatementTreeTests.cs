@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using CsCheck;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Tests.Identity;
 

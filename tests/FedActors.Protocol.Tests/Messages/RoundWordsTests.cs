@@ -1,4 +1,4 @@
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Protocol.Tests.Messages;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Protocol.Tests.Numerics;
 

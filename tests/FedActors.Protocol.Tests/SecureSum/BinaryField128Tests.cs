@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

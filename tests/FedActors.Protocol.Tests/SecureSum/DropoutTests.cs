@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using CsCheck;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 
@@ -44,7 +44,7 @@ public class DropoutTests
         Assert.That(play.Hub.Sum.Residues.ToArray(), Is.EqualTo(play.Oracle(survivors)));
         Assert.That(play.Hub.Dropouts, Is.EqualTo(phase > AggregationPhase.Masking
             ? []
-            : silent.Select(id => new Dropout(id, phase, AbortCode.DeadlinePassed))));
+            : silent.Select(id => new SessionDropout(id, phase, AbortCode.DeadlinePassed))));
     }
 
     [Test]

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 
@@ -40,8 +41,8 @@ public sealed class LedgerWitnessTests
         Assert.That((Head(3) with { Hospital = new HospitalId("rome") }).IsSignedBy(Key.Public), Is.False);
     }
 
-    [TestCase(PrivacyLedger.LongestScope, ExpectedResult = 1)]
-    [TestCase(PrivacyLedger.LongestScope + 1, ExpectedResult = 0)]
+    [TestCase(SignedLedgerHead.LongestScope, ExpectedResult = 1)]
+    [TestCase(SignedLedgerHead.LongestScope + 1, ExpectedResult = 0)]
     public int A_head_counts_only_if_a_ledger_can_have_its_scope(int letters) => LedgerWitness.Empty
         .NewsIn([SignedLedgerHead.By(Key, Berlin, new string('a', letters), Head(1).Head)], Roster).Length;
 

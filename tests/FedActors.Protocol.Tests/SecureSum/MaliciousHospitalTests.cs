@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 
@@ -85,7 +85,7 @@ public class MaliciousHospitalTests
         Assert.That(_play.Spools, Does.Not.ContainKey(Ids[0]), "nothing is masked");
         ExpectSum(Ids.RemoveAt(0));
         Assert.That(_play.Hub.Dropouts.Single(),
-            Is.EqualTo(new Dropout(Ids[0], AggregationPhase.Masking, AbortCode.BadShare) { Blamed = Ids[3] }));
+            Is.EqualTo(new SessionDropout(Ids[0], AggregationPhase.Masking, AbortCode.BadShare) { Blamed = Ids[3] }));
     }
 
     [Test]
@@ -417,7 +417,7 @@ public class MaliciousHospitalTests
         _play.Run();
         ExpectSum(Ids.RemoveAt(2));
         Assert.That(_play.Hub.Dropouts.Single(),
-            Is.EqualTo(new Dropout(Ids[2], AggregationPhase.Sharing, AbortCode.PlanMismatch)));
+            Is.EqualTo(new SessionDropout(Ids[2], AggregationPhase.Sharing, AbortCode.PlanMismatch)));
     }
 
     [Test]

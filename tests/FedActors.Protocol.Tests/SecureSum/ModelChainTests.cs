@@ -1,8 +1,7 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

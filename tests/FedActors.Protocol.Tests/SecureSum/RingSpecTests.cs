@@ -1,4 +1,4 @@
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

@@ -1,9 +1,9 @@
 using System.Collections;
 using System.Reflection;
 using System.Text;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

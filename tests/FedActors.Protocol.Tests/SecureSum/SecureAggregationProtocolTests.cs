@@ -1,9 +1,8 @@
 using System.Collections;
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Privacy;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

@@ -1,6 +1,6 @@
 using CsCheck;
-using FedActors.Core.Numerics;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

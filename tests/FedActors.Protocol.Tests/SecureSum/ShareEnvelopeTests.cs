@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

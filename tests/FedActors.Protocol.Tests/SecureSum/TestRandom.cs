@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

@@ -1,16 +1,15 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Studies;
-using FedActors.Core.Tests.Simulator;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.Tests.Studies;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class ResultEvidenceTests : IDisposable
 {
-    private static readonly ImmutableArray<HospitalId> Hospitals = Scenario.Name(2);
+    private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(2);
 
     private readonly MadeUpStudy _study = new(Hospitals);
     private readonly ResultClaim _claim;
@@ -51,7 +50,7 @@ public sealed class ResultEvidenceTests : IDisposable
     [Test]
     public void Nothing_can_be_changed_or_swapped_under_the_signatures()
     {
-        var signed = Sign(ResultVerdict.PlainSums);
+        var signed = Sign(ResultVerdict.MissedLastSum);
         var study = _claim.Study;
         var answer = signed.Answers[0];
         var otherStudy = SignedStudy.Sign(
@@ -64,9 +63,9 @@ public sealed class ResultEvidenceTests : IDisposable
             _claim with { Study = study with { Author = "nobody" } },
             _claim with { Study = otherStudy },
             _claim with { Study = otherStudy,
-                Job = SignedJob.Sign(otherStudy.Hash, "job { }", "ada", _study.Researcher) },
+                Job = SignedJob.Sign(otherStudy.Hash, MadeUpStudy.Job, "ada", _study.Researcher) },
             _claim with { Job = _claim.Job with { Signature = answer.Signature } },
-            _claim with { Job = SignedJob.Sign(study.Hash, "job { seed = 2 }", "ada", _study.Researcher) },
+            _claim with { Job = SignedJob.Sign(study.Hash, CompiledJob.Seal(MadeUpStudy.Job.Terms, "{ }"), "ada", _study.Researcher) },
         ];
         ImmutableArray<ResultAnswer>[] answers =
         [
@@ -88,7 +87,7 @@ public sealed class ResultEvidenceTests : IDisposable
     {
         var study = SignedStudy.Sign(_study.Roster.Federation, _claim.Study.Plan, "former", _study.HubKey);
         var claim =
-            _claim with { Study = study, Job = SignedJob.Sign(study.Hash, "job { }", "ada", _study.Researcher) };
+            _claim with { Study = study, Job = SignedJob.Sign(study.Hash, MadeUpStudy.Job, "ada", _study.Researcher) };
 
         var signed = new ResultEvidence(claim, [_study.Sign(claim, Hospitals[0], ResultVerdict.Computed)], []);
 
@@ -101,9 +100,9 @@ public sealed class ResultEvidenceTests : IDisposable
         $"{Sign(ResultVerdict.Computed, ResultVerdict.Differs).FindDispute()}", Does.StartWith("FA-8210: h2 computed"));
 
     [Test]
-    public void Participation_confirms_only_a_result_of_plain_sums()
+    public void Participation_alone_confirms_no_result()
     {
-        Assert.That(Sign(ResultVerdict.PlainSums).FindLackOfSigners(), Is.Null);
+        Assert.That(Sign(ResultVerdict.Computed).FindLackOfSigners(), Is.Null);
         Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number,
             Is.EqualTo(FaultNumber.ResultNotSigned));
         Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));

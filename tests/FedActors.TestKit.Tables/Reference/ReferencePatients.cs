@@ -8,7 +8,7 @@ namespace FedActors.TestKit;
 
 /// <summary>Made-up patients of three hospitals, and what R computes from them. <c>regression.R</c> makes both
 /// files.</summary>
-internal static class ReferencePatients
+public static class ReferencePatients
 {
     private static readonly string[][] Patients = Read("patients.csv");
     private static readonly string[][] Numbers = Read("regression.csv");

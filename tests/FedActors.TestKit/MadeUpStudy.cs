@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.TestKit;
 
@@ -20,8 +21,12 @@ public sealed class MadeUpStudy : IDisposable
             People = [new Person("ada", Role.Researcher, Researcher.Public)],
         };
         var study = SignedStudy.Sign(Roster.Federation, Plan(hospitals), "ada", Researcher);
-        Permit = new Permit(study, SignedJob.Sign(study.Hash, "job { }", "ada", Researcher), Digest.Of("rows"u8));
+        Permit = new Permit(study, SignedJob.Sign(study.Hash, Job, "ada", Researcher), Digest.Of("rows"u8));
     }
+
+    /// <summary>A job that no analysis can read.</summary>
+    public static CompiledJob Job { get; } =
+        CompiledJob.Seal(new JobTerms("job", new CohortRules()) { Study = "heparin" }, "{}");
 
     public SiteKey HubKey { get; }
 
@@ -33,9 +38,13 @@ public sealed class MadeUpStudy : IDisposable
 
     public Permit Permit { get; }
 
+    /// <summary>The hospitals h1, h2 and so on.</summary>
+    public static ImmutableArray<HospitalId> NameHospitals(int count) =>
+        [.. Enumerable.Range(1, count).Select(number => new HospitalId($"h{number}"))];
+
     public static StudyPlan Plan(ImmutableArray<HospitalId> hospitals) => new(
         "heparin", "Does heparin cause bleeding?", "EA4/123/26", new DateOnly(2099, 12, 31), ["ada"], hospitals,
-        "stroke", ["age"], ["job { }"], new Core.Privacy.PrivacyBudget(2, 1e-6));
+        "stroke", ["age"], [Job], new PrivacyBudget(2, 1e-6));
 
     public ResultAnswer Sign(ResultClaim claim, HospitalId hospital, ResultVerdict verdict) =>
         new ResultAnswer(hospital, verdict, "", Link: default, Signature: default).Sign(claim, Keys[hospital]);
@@ -44,7 +53,7 @@ public sealed class MadeUpStudy : IDisposable
 
     private SiteKey CreateKey()
     {
-        _all.Add(SiteKey.Create(Core.Numerics.SecureRandomSource.Instance));
+        _all.Add(SiteKey.Create(SecureRandomSource.Instance));
         return _all[^1];
     }
 }

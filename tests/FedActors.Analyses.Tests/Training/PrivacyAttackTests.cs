@@ -1,11 +1,8 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
-namespace FedActors.Core.Tests.Privacy;
+namespace FedActors.Analyses.Tests.Training;
 
 /// <summary>Attacks on a hospital's releases. Each has a control arm that runs the attack without privacy.</summary>
 public sealed class PrivacyAttackTests

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.Loader;
-using FedActors.Analyses.Training;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -10,7 +9,7 @@ using NUnit.Framework.Api;
 using NUnit.Framework.Interfaces;
 using NUnit.Framework.Internal;
 
-namespace FedActors.Protocol.Tests.SecureSum;
+namespace FedActors.Structure.Tests.SeededFaults;
 
 /// <summary>
 /// Breaks the code on purpose, as listed in SeededFaults.md, and expects a failing test for each fault. Core is

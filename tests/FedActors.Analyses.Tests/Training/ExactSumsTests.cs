@@ -1,12 +1,9 @@
 using CsCheck;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
-namespace FedActors.Core.Tests.Privacy;
+namespace FedActors.Analyses.Tests.Training;
 
 /// <summary>
 /// One patient moves a sum in single precision by its own clipped gradient and nothing else: ExactSums.md.

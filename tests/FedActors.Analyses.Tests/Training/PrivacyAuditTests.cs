@@ -1,10 +1,8 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
-namespace FedActors.Core.Tests.Privacy;
+namespace FedActors.Analyses.Tests.Training;
 
 /// <summary>
 /// Audits a release with 20,000 canaries. Each canary is a patient who is included by a coin toss. Its gradient has the

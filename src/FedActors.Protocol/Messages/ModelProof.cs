@@ -4,7 +4,7 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
-namespace FedActors.Hub.Rounds;
+namespace FedActors.Protocol.Messages;
 
 /// <summary>
 /// Signatures that the hub gathers for hospitals that do not know a round's model, because they were absent when the

@@ -1,6 +1,6 @@
 using MathNet.Numerics.Distributions;
 
-namespace FedActors.Core.Tests.Privacy;
+namespace FedActors.Analyses.Tests.Training;
 
 /// <summary>
 /// Measures how much one run reveals about canaries that were each included by a coin toss. See Steinke, Nasr,
