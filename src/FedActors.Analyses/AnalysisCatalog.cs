@@ -34,7 +34,7 @@ public static class AnalysisCatalog
     {
         string[] names = [JobPlan.Train, JobPlan.Describe, RegressionJob.Name, SurvivalJob.Name, ValidationJob.Name];
         if (!names.Contains(job.Analysis))
-            throw new FaultException(new Fault(FaultNumber.UnknownName,
+            throw new FaultException(new Fault(InputFaults.UnknownName,
                 $"'{PeerText.Safe(job.Analysis)}' is not a known analysis.", "job.analysis",
                 $"Write one of: {string.Join(", ", names)}."));
     }
@@ -43,11 +43,11 @@ public static class AnalysisCatalog
     {
         CheckName(job);
         if (job.Privacy.Mode != PrivacyMode.Off)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"Differential privacy is not supported for the analysis {job.Analysis}: no proof covers its sums.",
                 "job.privacy.mode", "Set mode = off. With noise, only train and describe can run."));
         if (job.Model.Kind != ModelKind.None && job.Analysis != ValidationJob.Name)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {job.Analysis} uses no finished model.", "job.model.from", "Set analysis = validate."));
         return job.Analysis switch
         {
@@ -88,7 +88,7 @@ public static class AnalysisCatalog
     // This warning comes before all others.
     private static JobResult WarnOfRows(JobResult result)
     {
-        var warning = new JobResult.Warning(FaultNumber.ModelHoldsRows.Code(), $"{Disclosure.RowsWarning} It was "
+        var warning = new JobResult.Warning(AnalysisFaults.ModelHoldsRows.Code(), $"{Disclosure.RowsWarning} It was "
             + "trained by gradient steps without noise. Give it only to people who may see the patients' data.");
         return result with { Warnings = result.Warnings.Insert(0, warning) };
     }

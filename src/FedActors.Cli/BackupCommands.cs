@@ -111,6 +111,6 @@ internal static class BackupCommands
             : throw RefusePassphrase($"A backup needs a passphrase of at least {ShortestPassphrase} characters.");
     }
 
-    private static FaultException RefusePassphrase(string what) => new(new Fault(FaultNumber.PassphraseWrong, what, "",
+    private static FaultException RefusePassphrase(string what) => new(new Fault(RuntimeFaults.PassphraseWrong, what, "",
         $"Type it at a terminal, or set {Passphrase.Variable} or {Passphrase.FileVariable}."));
 }

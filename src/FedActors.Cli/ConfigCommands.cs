@@ -77,7 +77,7 @@ internal static class ConfigCommands
         }
         output.WriteLine();
         output.WriteLine(!isReady ? "Not ready."
-            : findings.Any(finding => finding.Code == FaultNumber.HubUnreachable.Code())
+            : findings.Any(finding => finding.Code == RuntimeFaults.HubUnreachable.Code())
                 ? "Ready to start, but the hub did not answer. See the warning above."
             : "Ready.");
     }

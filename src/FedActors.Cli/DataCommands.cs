@@ -51,7 +51,7 @@ internal static partial class DataCommands
         command.SetAction((parsed, cancel) =>
         {
             if (parsed.GetValue(write) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
-                throw new FaultException(new Fault(FaultNumber.Usage,
+                throw new FaultException(new Fault(InputFaults.Usage,
                     "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
             string[] names = [.. (parsed.GetValue(files) ?? []).SelectMany(FilesOf)];
             var source = SourceOf(names, parsed.GetValue(query));
@@ -192,7 +192,7 @@ internal static partial class DataCommands
     internal static void RequireNew(string path)
     {
         if (File.Exists(path))
-            throw new FaultException(new Fault(FaultNumber.OutputUnwritable, "The file exists already.", path,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The file exists already.", path,
                 "Give another name, or delete the file."));
     }
 
@@ -334,7 +334,7 @@ internal static partial class DataCommands
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
         }
     }
@@ -376,7 +376,7 @@ internal static partial class DataCommands
     private static PatientSource SourceOf(string[] files, string? query)
     {
         if (files.Length == 0 == (query is null))
-            throw new FaultException(new Fault(FaultNumber.Usage, files.Length == 0
+            throw new FaultException(new Fault(InputFaults.Usage, files.Length == 0
                 ? "There is no table to read." : "Both a file and a query are given.", "command line",
                 "Give a file, or a query with --query."));
         return new PatientSource(

@@ -21,7 +21,7 @@ internal static class DictionaryCommands
         command.SetAction(parsed =>
         {
             var node = NodeFile.Read(parsed.GetValue(config)!);
-            var hospital = node.Hospital ?? throw new FaultException(new Fault(FaultNumber.Usage,
+            var hospital = node.Hospital ?? throw new FaultException(new Fault(InputFaults.Usage,
                 "A hub has no datasets.", node.File, "Give the node file of a hospital."));
             var findings = hospital.Datasets.Select(Examine).ToList();
             var passed = findings.FindAll(one => one.Faults.Count == 0);

@@ -42,7 +42,7 @@ internal sealed class HubEndpoint : IDisposable
         if (Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
             return new HubEndpoint(uri, null, TimeProvider.System);
-        throw new FaultException(new Fault(FaultNumber.Usage, $"'{node}' is not of the form HOST:PORT.",
+        throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {HubOptions.NodeVariable}", "Write, for example, 127.0.0.1:7072."));
     }
 
@@ -62,7 +62,7 @@ internal sealed class HubEndpoint : IDisposable
         try
         {
             if (person.Roster.FindPerson(person.Name) is null)
-                throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.RoleRefused,
+                throw new FaultException(new Fault(HubFaults.RoleRefused,
                     $"'{person.Name}' has the role {Names.Of(person.Role)}, but only people can run commands.",
                     identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
@@ -80,8 +80,8 @@ internal sealed class HubEndpoint : IDisposable
 
     /// <summary>The person, for a command that must sign something.</summary>
     /// <exception cref="FaultException">FA-7206: the command has no identity.</exception>
-    public MemberIdentity RequirePerson() => Person ?? throw new FaultException(ExitCode.Refused, new Fault(
-        FaultNumber.RoleRefused, "This command needs the key of a person.", "command line",
+    public MemberIdentity RequirePerson() => Person ?? throw new FaultException(new Fault(
+        HubFaults.RoleRefused, "This command needs the key of a person.", "command line",
         $"Name your identity folder with --identity, or in the environment variable {HubOptions.IdentityVariable}."));
 
     /// <summary>A client without a time limit. The caller disposes it.</summary>

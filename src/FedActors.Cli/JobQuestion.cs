@@ -48,7 +48,7 @@ internal sealed class JobQuestion
         }
         // A data officer has the job file, but not the researcher's data.
         catch (FaultException e) when (parsed.GetValue(Data) is null
-            && e.Faults.All(fault => fault.Number is FaultNumber.DataNotGiven or FaultNumber.DataFileMissing))
+            && e.Faults.All(fault => fault.Number.IsAnyOf(DataFaults.DataNotGiven, InputFaults.DataFileMissing)))
         {
         }
         return faults.Count == 0 ? (read, null) : throw new FaultException(faults);

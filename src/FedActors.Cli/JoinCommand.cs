@@ -92,7 +92,7 @@ internal static class JoinCommand
             return null;
         if (Uri.TryCreate(text, UriKind.Absolute, out var address) && address is { Scheme: "http", UserInfo: "" })
             return address;
-        throw new FaultException(new Fault(FaultNumber.AddressMalformed, "This is not the address of a proxy.",
+        throw new FaultException(new Fault(RuntimeFaults.AddressMalformed, "This is not the address of a proxy.",
             "--proxy", "Write an address such as http://proxy.example.org:3128. A login belongs in the node file."));
     }
 
@@ -126,7 +126,7 @@ internal static class JoinCommand
                 if (invitation.Role != Role.Hub)
                     await MembershipClient.JoinAsync(folder, [], proxy, terminal.Clock, cancel);
             }
-            catch (FaultException away) when (away.Faults[0].Number == FaultNumber.HubUnreachable)
+            catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
             {
                 // The hub may start later.
             }

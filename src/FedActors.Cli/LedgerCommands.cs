@@ -44,7 +44,7 @@ internal static class LedgerCommands
                 if (PrivacyLedgerFile.RefusalOf(e) is PrivacyRefusal.LedgerLocked locked)
                     throw Refused(locked, path);
                 throw new FaultException(
-                    new Fault(FaultNumber.LedgerUnavailable, $"The ledger cannot be created: {e.Message}",
+                    new Fault(StudyFaults.LedgerUnavailable, $"The ledger cannot be created: {e.Message}",
                         path, "Give the path of a new file in a folder that this user may write."));
             }
             Show(terminal, parsed.GetValue(json), created, null);
@@ -70,7 +70,7 @@ internal static class LedgerCommands
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new FaultException(new Fault(FaultNumber.OutputUnwritable,
+                throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                     $"The holdout key cannot be written: {e.Message.TrimEnd('.')}.",
                     path, "Give the path of a new file in a folder that this user may write."));
             }
@@ -144,12 +144,12 @@ internal static class LedgerCommands
             var known = parsed.GetValue(witness) is { } text ? HeadOf(text) : (LedgerHead?)null;
             var charge = new PrivacyBudget(parsed.GetValue(epsilon), parsed.GetValue(delta));
             if (!(charge.Epsilon is >= 0 and <= PrivacyRange.LargestEpsilon && charge.Delta is >= 0 and < 1))
-                throw new FaultException(new Fault(FaultNumber.Usage, "The extra charge is out of range. Epsilon and "
+                throw new FaultException(new Fault(InputFaults.Usage, "The extra charge is out of range. Epsilon and "
                     + "delta must be at least 0, and delta must be below 1.",
                     "command line", "Correct --epsilon and --delta."));
             foreach (var option in new[] { who, why })
                 if (string.IsNullOrWhiteSpace(parsed.GetValue(option)) || parsed.GetValue(option)!.Length > 1000)
-                    throw new FaultException(new Fault(FaultNumber.Usage, $"{option.Name} is empty or too long.",
+                    throw new FaultException(new Fault(InputFaults.Usage, $"{option.Name} is empty or too long.",
                         "command line", "Use 1 to 1,000 characters."));
             var mended = Reconciled(
                 path, parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge,
@@ -165,7 +165,7 @@ internal static class LedgerCommands
         var reading = LedgerReading.Of(path);
         if (reading is { Damage: null, Ledger: { Contradiction: null } before }
             && known?.Sequence <= before.ReconciledAt && charge == default)
-            throw new FaultException(new Fault(FaultNumber.Usage,
+            throw new FaultException(new Fault(InputFaults.Usage,
                 $"The reconciliation in record {before.ReconciledAt} covers all earlier heads, so this head would add "
                     + "nothing.", "--witness",
                 "If that reconciliation charged too little, give the missing amount as --epsilon and --delta."));
@@ -173,13 +173,13 @@ internal static class LedgerCommands
         {
             // The content of the damaged part is unknown. Only a person may decide to charge nothing for it.
             if (known is null && charge == default)
-                throw new FaultException(new Fault(FaultNumber.LedgerDamaged,
+                throw new FaultException(new Fault(PrivacyFaults.LedgerDamaged,
                     $"{damage.What} The amount that is missing is unknown.", path,
                     "Give --witness with the newest head that the hub or another hospital knows. Or give --epsilon and "
                         + "--delta with the largest amount that may be missing."));
             var last = Try(path, () => reading.LastRecordIn(path));
             if (known?.Sequence < last && charge == default)
-                throw new FaultException(new Fault(FaultNumber.LedgerDamaged,
+                throw new FaultException(new Fault(PrivacyFaults.LedgerDamaged,
                     $"The damaged file reaches record {last}, but the head is of record {known.Value.Sequence}. "
                         + "The amount that the later records spent is unknown.", path,
                     "Give a newer head. Or add --epsilon and --delta with the largest amount that may be missing."));
@@ -188,7 +188,7 @@ internal static class LedgerCommands
         if (reading.Ledger is not { } ledger)
             throw Refused(reading.Damage!, path);
         if (ledger.Contradiction is null && known is null && shared is null && charge == default)
-            throw new FaultException(new Fault(FaultNumber.Usage,
+            throw new FaultException(new Fault(InputFaults.Usage,
                 "The ledger is intact and no witness contradicts it, so there is nothing to reconcile.",
                 path, "If you know that a charge is missing, give --witness, or --epsilon and --delta. After a "
                     + "restore, give --shared-up-to with the number that 'fedactors restore' has printed."));
@@ -222,7 +222,7 @@ internal static class LedgerCommands
             && double.TryParse(parts[3], NumberStyles.Float, CultureInfo.InvariantCulture, out var delta)
             && delta is >= 0 and < 1)
             return new LedgerHead(sequence, hash, new PrivacyBudget(epsilon, delta));
-        throw new FaultException(new Fault(FaultNumber.Usage, $"'{text}' is not a ledger head.",
+        throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a ledger head.",
             "--witness", "Write number:hash:epsilon:delta, as 'fedactors privacy status' prints it."));
     }
 

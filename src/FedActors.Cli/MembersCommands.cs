@@ -28,7 +28,7 @@ internal static class MembersCommands
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"A file cannot be written: {e.Message.TrimEnd('.')}.", where,
                 "Choose a place that this user may write, and run the command again."));
         }

@@ -150,7 +150,7 @@ internal static class OfficeCommands
     {
         var known = requests.Select(request => request.ComputeCode(fingerprint));
         if (codes.Except(known).FirstOrDefault() is { } unknown)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.RequestMalformed,
+            throw new FaultException(new Fault(RuntimeFaults.RequestMalformed,
                 $"No request has the code {unknown}. Nobody was admitted.", "--code",
                 "Check the code. If it is right, the request has not arrived, or the member's invitation is forged."));
         return requests.FindAll(request => codes.Contains(request.ComputeCode(fingerprint)));
@@ -189,7 +189,7 @@ internal static class OfficeCommands
     private static ImmutableArray<HostPort> ParseHubs(string[] texts) =>
     [
         .. texts.Select(text => HostPort.TryParse(text) ?? throw new FaultException(new Fault(
-            FaultNumber.AddressMalformed, $"'{text}' is not a valid address.",
+            RuntimeFaults.AddressMalformed, $"'{text}' is not a valid address.",
             "--hub", "Write host:port, with a host name or an IPv4 address."))),
     ];
 

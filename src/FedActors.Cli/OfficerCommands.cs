@@ -41,7 +41,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         {
             var allowed = parsed.GetValue(unplanned);
             if (allowed < 0 || allowed is not null && parsed.GetValue(job) is not null)
-                throw new FaultException(new Fault(FaultNumber.Usage, "--unplanned-jobs cannot be used like this.",
+                throw new FaultException(new Fault(InputFaults.Usage, "--unplanned-jobs cannot be used like this.",
                     "command line", "Give a number from 0 on, and no --job."));
             if (parsed.GetValue(job) is { } name)
             {
@@ -232,5 +232,5 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     private static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(
-            FaultNumber.Usage, $"{option.Name} is empty or too long.", "command line", "Use 1 to 1,000 characters."));
+            InputFaults.Usage, $"{option.Name} is empty or too long.", "command line", "Use 1 to 1,000 characters."));
 }

@@ -142,7 +142,7 @@ internal static class OperatorClient
             return;
         var isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
         if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.EndpointFailed,
+            throw new FaultException(new Fault(HospitalFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", node.Address.Authority, "Read the hub's log. Check that --node names the hub."));
         throw ReadFailure(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
@@ -226,7 +226,7 @@ internal static class OperatorClient
     private static FaultException Unreachable(HubEndpoint node, string reason)
     {
         var endpoint = node.Person is null ? "The hub's management endpoint" : "The hub";
-        return new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.EndpointUnreachable,
+        return new FaultException(new Fault(NodeFaults.EndpointUnreachable,
             $"{endpoint} cannot be reached: {reason}.", node.Address.Authority, node.Advice));
     }
 

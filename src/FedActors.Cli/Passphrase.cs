@@ -24,7 +24,7 @@ internal static class Passphrase
             return null;
         if (Ask(terminal, "New passphrase: ") is { Length: > 0 } typed && Ask(terminal, "Repeat it: ") == typed)
             return typed;
-        throw new FaultException(new Fault(FaultNumber.PassphraseWrong,
+        throw new FaultException(new Fault(RuntimeFaults.PassphraseWrong,
             "The passphrase is empty, or its repetition differs.", "--passphrase",
             $"Type it twice at a terminal, or set {Variable} or {FileVariable}."));
     }

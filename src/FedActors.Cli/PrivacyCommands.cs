@@ -168,10 +168,10 @@ internal static class PrivacyCommands
         {
             var where = place(parameter.Name);
             if (value(parameter.Name) is not { } text)
-                faults.Add(new Fault(FaultNumber.Usage, $"The value of {parameter.Name} is missing.",
+                faults.Add(new Fault(InputFaults.Usage, $"The value of {parameter.Name} is missing.",
                     where, $"Add the value. {parameter.Description}"));
             else if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
-                faults.Add(new Fault(FaultNumber.NotANumber, $"'{text}' is not a number.",
+                faults.Add(new Fault(AnalysisFaults.NotANumber, $"'{text}' is not a number.",
                     where, $"Write a number. {parameter.Description}"));
             else
             {
@@ -181,7 +181,7 @@ internal static class PrivacyCommands
         }
         var accountant = accountants.Length > 0 && value("accountant") is { Length: > 0 } name ? name : "rdp";
         if (accountants.Length > 0 && !accountants.Contains(accountant))
-            faults.Add(new Fault(FaultNumber.UnknownName, $"'{accountant}' is not an accountant of this command.",
+            faults.Add(new Fault(InputFaults.UnknownName, $"'{accountant}' is not an accountant of this command.",
                 place("accountant"), $"Choose {string.Join(" or ", accountants)}."));
         return new Row(values, accountant);
     }
@@ -196,12 +196,12 @@ internal static class PrivacyCommands
                 var rows = CsvFile.Rows(file, ',').ToArray();
                 if (rows.Length > 0)
                     return new Table(file, [.. rows[0].Fields], rows[1..]);
-                throw new FaultException(new Fault(FaultNumber.RowMalformed, "The file is empty.",
+                throw new FaultException(new Fault(CommandFaults.RowMalformed, "The file is empty.",
                     file, "Write a header row, then one row for each calculation."));
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                throw new FaultException(new Fault(FaultNumber.DataFileMissing,
+                throw new FaultException(new Fault(InputFaults.DataFileMissing,
                     $"The file cannot be read: {failure.Message}", file, "Give the path of a CSV file."));
             }
         }
@@ -211,7 +211,7 @@ internal static class PrivacyCommands
         {
             var faults = new List<Fault>();
             foreach (var twice in Header.GroupBy(name => name).Where(group => group.Count() > 1))
-                faults.Add(new Fault(FaultNumber.DuplicateName, $"The column '{twice.Key}' appears twice.",
+                faults.Add(new Fault(InputFaults.DuplicateName, $"The column '{twice.Key}' appears twice.",
                     $"{File}: line 1", "Keep one of them."));
             string[] asked =
                 [.. parameters.Select(parameter => parameter.Name),
@@ -219,14 +219,14 @@ internal static class PrivacyCommands
             var columns = asked.ToDictionary(name => name, name => Array.IndexOf(Header, name.Replace('-', '_')));
             foreach (var name in asked)
                 if (columns[name] >= 0 && given[name] is not null)
-                    faults.Add(new Fault(FaultNumber.NotAllowedTogether,
+                    faults.Add(new Fault(InputFaults.NotAllowedTogether,
                         $"The value is given twice: by --{name} and by a column of the file.",
                         $"{File}: column '{name.Replace('-', '_')}'", "Remove one of them."));
                 else if (columns[name] < 0 && given[name] is null && name != "accountant")
-                    faults.Add(new Fault(FaultNumber.MissingColumn, $"There is no column '{name.Replace('-', '_')}'.",
+                    faults.Add(new Fault(AnalysisFaults.MissingColumn, $"There is no column '{name.Replace('-', '_')}'.",
                         $"{File}: line 1", $"Add the column, or set --{name} for all rows."));
             foreach (var name in Header.Intersect(added).Where(name => name != "accountant"))
-                faults.Add(new Fault(FaultNumber.DuplicateName,
+                faults.Add(new Fault(InputFaults.DuplicateName,
                     $"The column '{name}' has the same name as a result column.", $"{File}: line 1",
                     "Rename the column."));
             if (faults.Count > 0)
@@ -243,7 +243,7 @@ internal static class PrivacyCommands
                         parameters, accountants, name => columns[name] < 0 ? given[name] : line.Fields[columns[name]],
                         name => $"{File}: line {line.Line}, column '{name.Replace('-', '_')}'", faults));
                 else
-                    faults.Add(new Fault(FaultNumber.RowMalformed, problem,
+                    faults.Add(new Fault(CommandFaults.RowMalformed, problem,
                         $"{File}: line {line.Line}", "Write one value for every column in every row."));
             }
             return (rows, faults);

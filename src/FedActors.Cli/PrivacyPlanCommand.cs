@@ -30,7 +30,7 @@ internal static class PrivacyPlanCommand
             var file = parsed.GetValue(job)!;
             var (plan, size) = question.Read(parsed, file, cancel);
             if (plan.Privacy.Mode == PrivacyMode.Off)
-                throw new FaultException(new Fault(FaultNumber.MissingKey,
+                throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
                     "Set a mode and an epsilon, for example --set job.privacy.mode=patient-local --set "

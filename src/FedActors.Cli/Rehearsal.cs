@@ -75,7 +75,7 @@ internal sealed class Rehearsal : IAsyncDisposable
             return await work;
         await stop.CancelAsync();
         await Task.WhenAny(work);
-        throw new FaultException(ExitCode.Failed, await _failure.Task);
+        throw new FaultException(await _failure.Task);
     }
 
     /// <summary>Starts the nodes, and submits the job. All hospitals but one approve the study.</summary>
@@ -104,7 +104,7 @@ internal sealed class Rehearsal : IAsyncDisposable
     public async Task SuperviseAsync(Task work)
     {
         if (await Task.WhenAny(work, _failure.Task) != work)
-            throw new FaultException(ExitCode.Failed, await _failure.Task);
+            throw new FaultException(await _failure.Task);
         await work;
     }
 
@@ -298,7 +298,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         while (await listMissing() is [var missing, ..])
         {
             if (_terminal.Clock.GetElapsedTime(began) > StartPatience)
-                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.RehearsalNodeFailed,
+                throw new FaultException(new Fault(SimulationFaults.RehearsalNodeFailed,
                     $"Node {missing} was not ready after {StartPatience.TotalSeconds} s.",
                     _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
             await Task.Delay(PollInterval, _terminal.Clock, cancel);
@@ -339,7 +339,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private FaultException JobFailure(string job, JobStatus end) => new(
         end.ChooseExitCode(),
-        new Fault(FaultNumber.JobFailed, $"Job '{job}' has {end.Stage} at the hub: {end.Reason}",
+        new Fault(JobFaults.JobFailed, $"Job '{job}' has {end.Stage} at the hub: {end.Reason}",
             _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
 
     private void ShowAttempt(string job, string text, int round, IEnumerable<DroppedHospital> dropped)

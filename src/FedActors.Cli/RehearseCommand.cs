@@ -55,7 +55,7 @@ internal static class RehearseCommand
             catch (Exception e)
                 when (cancel.IsCancellationRequested && e is OperationCanceledException or FaultException)
             {
-                throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.Interrupted,
+                throw new FaultException(new Fault(CommandLineFaults.Interrupted,
                     "The rehearsal was interrupted. All nodes are stopped.", "",
                     "Run the command again. A rehearsal always begins anew."));
             }

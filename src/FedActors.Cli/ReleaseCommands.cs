@@ -50,7 +50,7 @@ internal static class ReleaseCommands
     {
         var plan = NodeFile.Read(config);
         if (plan.Hospital is null)
-            throw new FaultException(new Fault(FaultNumber.Usage, "Only a hospital has a release record.", config,
+            throw new FaultException(new Fault(InputFaults.Usage, "Only a hospital has a release record.", config,
                 "Give the node file of a hospital."));
         return new ReleaseFile(plan.Data, clock);
     }
@@ -61,7 +61,7 @@ internal static class ReleaseCommands
             return null;
         return Digest.TryParse(text, out var link)
             ? link
-            : throw new FaultException(new Fault(FaultNumber.Usage, $"'{text}' is not a link.", "--link",
+            : throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a link.", "--link",
                 "Write the 64 hex digits that 'releases list' printed."));
     }
 
@@ -75,7 +75,7 @@ internal static class ReleaseCommands
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give another file with --csv."));
         }
         terminal.Notes([$"The entries are in {path}."]);

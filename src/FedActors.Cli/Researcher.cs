@@ -72,14 +72,14 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
             var end = await FollowAsync(job, cancel);
             if (end.IsDone)
                 return job;
-            throw new FaultException(end.ChooseExitCode(), new Fault(FaultNumber.JobFailed,
+            throw new FaultException(end.ChooseExitCode(), new Fault(JobFaults.JobFailed,
                 $"Job '{job}' has {end.Stage}: {end.Reason}", "",
                 "Correct the cause, then run the command again. Give the job a new name if you change it, or "
                         + "if the reason asks for one."));
         }
         catch (OperationCanceledException)
         {
-            throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.Interrupted,
+            throw new FaultException(new Fault(CommandLineFaults.Interrupted,
                 $"The command was interrupted. Job '{job}' goes on at the hub.", "",
                 "Run the same command again to get its result, or end the job with 'job abort'."));
         }
@@ -121,7 +121,7 @@ internal sealed class Researcher(HubEndpoint hub, Terminal terminal)
         var shown = await OperatorClient.AskAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancel);
         if (shown.Signed.Plan.Name == name)
             return shown.Signed;
-        throw new FaultException(ExitCode.VerificationFailed, new Fault(
-            FaultNumber.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
+        throw new FaultException(new Fault(
+            JobFaults.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
     }
 }

@@ -152,7 +152,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
                 return (int)ExitCode.Done;
             }
             if (parsed.GetValue(job) is not null)
-                throw new FaultException(new Fault(FaultNumber.Usage, "--job needs --config.", "command line",
+                throw new FaultException(new Fault(InputFaults.Usage, "--job needs --config.", "command line",
                     "At the hub, use 'job show'."));
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             var request = new OperatorRequest.ShowStudy(parsed.GetValue(name)!);

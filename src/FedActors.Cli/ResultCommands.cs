@@ -40,6 +40,6 @@ internal static class ResultCommands
 
     private static Digest ReadFingerprint(string text) => Digest.TryParse(text, out var fingerprint)
         ? fingerprint
-        : throw new FaultException(new Fault(FaultNumber.Usage, $"'{text}' is not a fingerprint.", "--fingerprint",
+        : throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a fingerprint.", "--fingerprint",
             "Write the 64 hex digits that the federation's office gave you."));
 }

@@ -26,7 +26,7 @@ internal sealed record ResultExport(JobResult Result, GlobalModel? Weights, Sign
         var signed = evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
         files.WriteSignatures(Signed.Result, new SignatureFile(evidence with { Answers = signed }));
         if (evidence.FindDispute() is { } dispute)
-            throw new FaultException(ExitCode.VerificationFailed, dispute with { Where = folder });
+            throw new FaultException(dispute with { Where = folder });
         terminal.Notes(ListNotes(evidence, folder));
     }
 

@@ -85,7 +85,7 @@ internal static class SimulateCommand
             if (equals > 0)
                 overrides.Add(new(text[..equals].Trim(), text[(equals + 1)..].Trim()));
             else
-                faults.Add(new Fault(FaultNumber.Usage, $"'--set {text}' is not path=value.",
+                faults.Add(new Fault(InputFaults.Usage, $"'--set {text}' is not path=value.",
                     "command line", "Write, for example, --set job.training.l2=0.5."));
         }
         if (seed is not null)

@@ -48,7 +48,7 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
     {
         var faults = new List<Fault>();
         if (folds is < 2 or > 100 || repeats is < 1 or > 1000)
-            faults.Add(new Fault(FaultNumber.Usage, "--folds needs 2 to 100 parts, and --repeat needs 1 to 1000 seeds.",
+            faults.Add(new Fault(InputFaults.Usage, "--folds needs 2 to 100 parts, and --repeat needs 1 to 1000 seeds.",
                 "command line", "Write, for example, --folds 5 --repeat 3."));
         var keys = ImmutableArray.CreateBuilder<(string, ImmutableArray<string>)>();
         foreach (var text in sweeps)
@@ -56,10 +56,10 @@ internal sealed record Study(int Folds, int Repeats, ImmutableArray<(string Key,
             var equals = text.IndexOf('=', StringComparison.Ordinal);
             var values = equals > 0 ? Split(text[(equals + 1)..]) : [];
             if (values.Count == 0 || values.Contains(""))
-                faults.Add(new Fault(FaultNumber.Usage, $"'--sweep {text}' is not path=a,b,c.", "command line",
+                faults.Add(new Fault(InputFaults.Usage, $"'--sweep {text}' is not path=a,b,c.", "command line",
                     "Write, for example, --sweep job.training.l2=0.1,1,10."));
             else if (keys.Any(key => key.Item1 == text[..equals].Trim()))
-                faults.Add(new Fault(FaultNumber.Usage, $"Two sweeps set {text[..equals]}.", "command line",
+                faults.Add(new Fault(InputFaults.Usage, $"Two sweeps set {text[..equals]}.", "command line",
                     "Give all its values in one --sweep."));
             else
                 keys.Add((text[..equals].Trim(), [.. values]));

@@ -33,16 +33,16 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         var evidence = signatures.Evidence;
         var where = Path.Combine(path, SignatureFile.Name);
         if (!evidence.List(ResultVerdict.Unsigned).IsEmpty)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignatureWrong,
+            throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 "The file holds an answer without a signature.", where, "Export the job again."));
         var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
         var fault = evidence.FindForgery(members.Roster, person => ListFormerKeys(members.List, person))
             ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
         if (fault is not null)
-            throw new FaultException(ExitCode.VerificationFailed, fault with { Where = where });
+            throw new FaultException(fault with { Where = where });
         var files = folder.Compare(signatures);
         if (ReadName(evidence.Claim.Job) is { } name && name != files.Result.Job)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignatureWrong,
+            throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 $"The researcher signed the job '{name}', but the result is of another job.", where,
                 "Do not use the result."));
         return new VerifiedResult(signatures, members.List, files);
@@ -54,7 +54,7 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
     {
         var missing = Files.Result.Hospitals.Except(Name(Signed)).ToList();
         if (missing.Count > 0)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.SignerMissing,
+            throw new FaultException(new Fault(CommandFaults.SignerMissing,
                 PeerText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."), path,
                 "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
                     + $"add {AcceptMissingSigners}."));

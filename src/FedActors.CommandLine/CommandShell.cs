@@ -54,14 +54,14 @@ public sealed class CommandShell
         {
             if (args is [var first, ..] && RemovedCommands.TryGetValue(first, out var successor))
                 throw new FaultException(new Fault(
-                    FaultNumber.Usage, $"The command '{first}' was removed.", "command line", successor));
+                    InputFaults.Usage, $"The command '{first}' was removed.", "command line", successor));
             var unknown = UnknownWords(parsed);
             if (parsed.Action is not HelpWithExample && (parsed.Errors.Count > 0 || unknown.Length > 0))
                 throw new FaultException(UsageFaults(parsed, unknown));
             // A script passed an empty variable. Without quotes, the option then takes the next word as its value.
             if (parsed.CommandResult.Children.OfType<OptionResult>().FirstOrDefault(option => option.Tokens.Any(token =>
                 token.Value == "--json" || token.Value == "" && IsPath(option.Option))) is { } bare)
-                throw new FaultException(new Fault(FaultNumber.Usage, $"'{bare.Option.Name}' has no value.",
+                throw new FaultException(new Fault(InputFaults.Usage, $"'{bare.Option.Name}' has no value.",
                     "command line", "Give a value. In a script, check whether a variable is empty."));
             return await parsed.InvokeAsync(
                 new InvocationConfiguration
@@ -79,10 +79,10 @@ public sealed class CommandShell
         }
         catch (OperationCanceledException)
         {
-            var interrupted = new Fault(FaultNumber.Interrupted,
+            var interrupted = new Fault(CommandLineFaults.Interrupted,
                 "The command was interrupted.", "",
                 $"{_kept} Run the same command again to continue.");
-            return Tell(new FaultException(ExitCode.Failed, interrupted), json);
+            return Tell(new FaultException(interrupted), json);
         }
         catch (IOException gone) when (gone.HResult == BrokenPipe)
         {
@@ -90,7 +90,7 @@ public sealed class CommandShell
         }
         catch (Exception failure) when (_terminal.Variable("FEDACTORS_TRACE") != "1")
         {
-            return Tell(new FaultException(ExitCode.Failed, Unexpected(failure)), json);
+            return Tell(new FaultException(Unexpected(failure)), json);
         }
     }
 
@@ -99,7 +99,7 @@ public sealed class CommandShell
 
     // The text of an exception may quote patient data. Only texts about files are safe to repeat.
     private static Fault Unexpected(Exception failure) => new(
-        FaultNumber.Unexpected,
+        OwnFaults.Unexpected,
         failure is IOException or UnauthorizedAccessException
             ? $"An unexpected error occurred: {failure.Message}"
             : $"An unexpected error occurred ({failure.GetType().Name}).",
@@ -145,12 +145,12 @@ public sealed class CommandShell
             {
                 var nearest = NearestName.Of(word.Split('=')[0], NamesIn(command));
                 return new Fault(
-                    FaultNumber.Usage, $"'{word}' is not a known option or command.", "command line",
+                    InputFaults.Usage, $"'{word}' is not a known option or command.", "command line",
                     nearest is null ? see : $"Did you mean '{nearest}'? {see}");
             }),
             .. parsed.Errors
                 .Where(error => unknown.Length == 0 || error.SymbolResult is OptionResult)
-                .Select(error => new Fault(FaultNumber.Usage, Message(error), "command line", see)),
+                .Select(error => new Fault(InputFaults.Usage, Message(error), "command line", see)),
         ];
     }
 

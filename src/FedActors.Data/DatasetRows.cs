@@ -19,7 +19,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     {
         var table = PatientQuery.Read(source, PatientRoles.IsName);
         if (table.Find(PatientRoles.Hospital) is not null)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The query has a column 'hospital'. Only a simulation needs it, because all patients of a node "
                     + "belong to one hospital.",
                 source.Where, "Leave the column out: SELECT * EXCLUDE (hospital)."));
@@ -36,7 +36,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         if (optedOut.Count == 0)
             return this;
         var ids = Table.Find(PatientSource.PatientColumn) ?? throw new FaultException(new Fault(
-            FaultNumber.OptOutsUnusable, "Patients have opted out, but the query does not say whose each row is.",
+            DataFaults.OptOutsUnusable, "Patients have opted out, but the query does not say whose each row is.",
             Source.Where, "Let the query return the column patient, with the ids of the list."));
         var rows = Enumerable.Range(0, Table.Rows).Where(row => !optedOut.Contains(ids.Text(row)?.Trim() ?? ""))
             .ToArray();

@@ -54,7 +54,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     {
         var columns = JobColumns.Admit(job, snapshot.Dictionary);
         if (job.Privacy is { Mode: not PrivacyMode.Off, PatientId: not null } && !snapshot.HasPatientIds)
-            throw new FaultException(new Fault(FaultNumber.HospitalUnfit,
+            throw new FaultException(new Fault(AnalysisFaults.HospitalUnfit,
                 $"The dataset '{job.Dataset}' does not say which rows belong to one patient.",
                 "job.privacy.patient-id", "Let the hospital's query return the column patient."));
         var filter = RowFilter.Parse(job);

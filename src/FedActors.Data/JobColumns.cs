@@ -47,7 +47,7 @@ public static class JobColumns
         DeclaredColumn Find(string column) => used.Require(column, "job.dictionary");
     }
 
-    private static FaultException Refuse(string column, string keys) => new(new Fault(FaultNumber.DeclarationDiffers,
+    private static FaultException Refuse(string column, string keys) => new(new Fault(JobFaults.DeclarationDiffers,
         $"The job and the hospital declare '{PeerText.Safe(column)}' differently: {keys}.", "job.dictionary",
         "Use the same dictionary in the job and at every hospital."));
 }

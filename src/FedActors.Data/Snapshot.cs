@@ -72,7 +72,7 @@ public sealed class Snapshot
         if (share == 0)
             return _usual with { Train = _all, Test = new Records(Table, [], []) };
         if (_places.Length == 0)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
                 "job.evaluation.held-out", "Remove one of them."));
         var train = _all.Where(row => _places[row] >= share);

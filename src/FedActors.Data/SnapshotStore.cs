@@ -33,7 +33,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            throw new FaultException(new Fault(FaultNumber.SnapshotLost,
+            throw new FaultException(new Fault(DataFaults.SnapshotLost,
                 "This hospital cannot read the study's snapshot.", "",
                 "Its data officer can restore the file, or take a new snapshot with 'fedactors study renew'."));
         }

@@ -101,7 +101,7 @@ internal static class EncodeCommand
             if (result.Rows == 0)
             {
                 Tell(terminal.ProgressText, result);
-                throw new FaultException(new Fault(FaultNumber.NoImageEncoded,
+                throw new FaultException(new Fault(ImageFaults.NoImageEncoded,
                     $"None of the {files.Names.Length:#,0} files is an image that can be read.",
                     parsed.GetValue(images)!, "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
             }
@@ -181,7 +181,7 @@ internal static class EncodeCommand
             throw Wrong("--allowed-encoders", allowed, "hashes of 64 hex digits with commas between them");
         if (hashes.Contains($"{sha256}", StringComparer.OrdinalIgnoreCase))
             return;
-        throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.EncoderNotAllowed,
+        throw new FaultException(new Fault(ImageFaults.EncoderNotAllowed,
             $"The policy does not allow the encoder with the SHA-256 {sha256}.", "--allowed-encoders",
             "Use an allowed encoder, or ask the data officer to add this SHA-256."));
     }
@@ -210,6 +210,6 @@ internal static class EncodeCommand
             : throw Wrong(option, text, $"{string.Join(" or ", counts)} numbers");
     }
 
-    private static FaultException Wrong(string option, string text, string expected) => new(new Fault(FaultNumber.Usage,
+    private static FaultException Wrong(string option, string text, string expected) => new(new Fault(InputFaults.Usage,
         $"'{option} {text}': the value must be {expected}.", "command line", "See 'fedactors-images encode --help'."));
 }

@@ -59,7 +59,7 @@ internal sealed class Encoder : IDisposable
     {
         _path = path ?? Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx");
         if (!File.Exists(_path))
-            throw new FaultException(new Fault(FaultNumber.DataFileMissing, $"There is no encoder '{_path}'.",
+            throw new FaultException(new Fault(InputFaults.DataFileMissing, $"There is no encoder '{_path}'.",
                 _path, "Give the path of an ONNX file with --model, or leave --model out to use the program's "
                     + "ResNet-18."));
         var model = File.ReadAllBytes(_path);
@@ -209,6 +209,6 @@ internal sealed class Encoder : IDisposable
         return values;
     }
 
-    private FaultException Unfit(string what) => new(new Fault(FaultNumber.EncoderUnfit, what, _path,
+    private FaultException Unfit(string what) => new(new Fault(ImageFaults.EncoderUnfit, what, _path,
         "Export the encoder with one image as its only input. See docs/images.md."));
 }

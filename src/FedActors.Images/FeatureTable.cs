@@ -51,7 +51,7 @@ internal sealed class FeatureTable : IDisposable
         {
             _database.Dispose();
             throw e.Message.Contains("lock", StringComparison.OrdinalIgnoreCase)
-                ? new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputInUse,
+                ? new FaultException(new Fault(DataFaults.OutputInUse,
                     "Another command writes this table at the moment.", path,
                     "Wait until it ends, or give another file with --out."))
                 : Unwritable(e);
@@ -133,7 +133,7 @@ internal sealed class FeatureTable : IDisposable
         return texts;
     }
 
-    private FaultException Unwritable(Exception e) => new(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+    private FaultException Unwritable(Exception e) => new(new Fault(FileFaults.OutputUnwritable,
         $"The table cannot be written: {e.Message.TrimEnd('.')}.", _path,
         $"Check the folder and the free space. If {Path.GetFileName(_partial)} is damaged, delete it."));
 }

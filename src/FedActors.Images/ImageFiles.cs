@@ -21,7 +21,7 @@ internal sealed class ImageFiles : IDisposable
     {
         _root = Path.GetFullPath(path);
         if (!Directory.Exists(_root) && !File.Exists(_root))
-            throw new FaultException(new Fault(FaultNumber.DataFileMissing, $"There is no folder or zip '{path}'.",
+            throw new FaultException(new Fault(InputFaults.DataFileMissing, $"There is no folder or zip '{path}'.",
                 path, "Give the path of a folder or zip with images."));
         var files = File.Exists(_root) ? [_root] : FilesIn(new DirectoryInfo(_root), []);
         var own = except is null ? null : Path.GetFullPath(except);

@@ -44,7 +44,7 @@ internal sealed record LabelCheck(ImmutableArray<string> ImagesWithoutLabel, Imm
         catch (DuckDBException e)
         {
             // The other lines of the message can quote patients.
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+            throw new FaultException(new Fault(DataFaults.QueryFailed,
                 $"The names of the images cannot be read: {e.Message.Split('\n')[0]}", table,
                 "Give a table in UTF-8 with a column 'file', or leave out --labels."));
         }

@@ -48,7 +48,7 @@ internal static class WeightsCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The file cannot be written: {e.Message.TrimEnd('.')}.", path,
                 "Give a file in a folder that you may write to."));
         }

@@ -46,7 +46,7 @@ return parsed.Errors.Count == 0
     // The host handles signals. By default, this library would end the process in the middle of a hand-over.
     ? await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null })
     : Tell(ExitCode.BadInput, parsed.Errors.Select(error => new Fault(
-        FaultNumber.Usage, error.Message, "command line", "See 'fedactors-node --help'.")));
+        InputFaults.Usage, error.Message, "command line", "See 'fedactors-node --help'.")));
 
 static int Tell(ExitCode exitCode, IEnumerable<Fault> faults, LogFormat log = LogFormat.Text)
 {

@@ -63,7 +63,7 @@ public sealed class FedCommandActor : CommandHandlerActor
         var value = typed.Arguments.FirstOrDefault(pair => pair.Item1 == name)?.Item2;
         if (value is null && argument.IsRequired)
             throw new FaultException(new Fault(
-                FaultNumber.CommandNotUnderstood, $"'{name}' is missing.", command.Example, argument.Description));
+                HubFaults.CommandNotUnderstood, $"'{name}' is missing.", command.Example, argument.Description));
         return value;
     }
 }

@@ -17,7 +17,7 @@ internal static class DefaultLimits
         var limits = PolicyFile.DefaultUpdates;
         if (job.MinimumCount < limits.MinimumCount)
             notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses "
-                + $"less than {limits.MinimumCount} ({FaultNumber.CountBelowPolicy.Code()}).");
+                + $"less than {limits.MinimumCount} ({HospitalFaults.CountBelowPolicy.Code()}).");
         if (PolicyRules.CheckTraining(limits, job).Refusal is { } refusal)
             notes.Add("The job trains by gradient steps without noise. A hospital with a new policy would refuse it "
                 + $"({refusal.Number.Code()}).");
@@ -27,7 +27,7 @@ internal static class DefaultLimits
                 + $"default policy refuses less than {limits.PatientsPerCoefficient}.");
         var cells = PolicyRules.CheckSize(limits, analysis with { PatientsPerCoefficient = null });
         if (cells.Refusal is not null)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
+            throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
                 $"The job publishes {cells.Asked}. A hospital with the default policy allows {cells.Allowed}.",
                 $"{file}: job.inputs", "List fewer inputs or times, or leave out categories with many values."));
     }

@@ -23,7 +23,7 @@ public static class ImagePage
         var (known, outputs) = (model.Preparation with { Inputs = [] }, answers.Length / table.Rows);
         if (known.Target.Columns.Append(PatientSource.FileColumn)
             .FirstOrDefault(name => table.Find(name) is null) is { } missing)
-            throw new FaultException(new Fault(FaultNumber.UnknownColumn,
+            throw new FaultException(new Fault(DataFaults.UnknownColumn,
                 $"The page needs the column '{missing}'.", "--report",
                 "Give a table with the names of the images in the column file, and with the true outcomes."));
         int[] readable = [.. Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(answers[row * outputs]))];
@@ -39,7 +39,7 @@ public static class ImagePage
         foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
             gallery.Add(row, name, image);
         if (gallery.IsEmpty)
-            throw new FaultException(new Fault(FaultNumber.DataFileMissing, "No image can be shown.", "--report",
+            throw new FaultException(new Fault(InputFaults.DataFileMissing, "No image can be shown.", "--report",
                 "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
         var metrics = ComparedMetrics.Of(patients.Pair(given), threshold)!;
         return Pages.Render(new OwnImages(model.Job, known.Target.Name, metrics, gallery));

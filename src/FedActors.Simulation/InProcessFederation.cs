@@ -214,7 +214,7 @@ public sealed class InProcessFederation : IAsyncDisposable
                         done.TrySetResult([.. _records]);
                         break;
                     case JobProtocol.JobRefused refused:
-                        done.TrySetException(new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                        done.TrySetException(new FaultException(new Fault(SimulationFaults.OutputHoldsAnotherJob,
                             refused.Reason, "state.db", "Give another --out, or --fresh to start over there. "
                                 + "To train a finished model further, use job.start-from.")));
                         break;
@@ -224,7 +224,7 @@ public sealed class InProcessFederation : IAsyncDisposable
                 }
             });
             Receive<Terminated>(stopped =>
-                done.TrySetException(new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
+                done.TrySetException(new FaultException(new Fault(FileFaults.JournalFailed,
                     $"The {stopped.ActorRef.Path.Name} stopped: its journal cannot be read or written.", "",
                     "See that the folder is writable, has room, and that no other program holds state.db; "
                         + "then run the same command again."))));
@@ -236,10 +236,10 @@ public sealed class InProcessFederation : IAsyncDisposable
 
         private static FaultException Explain(Fault fault, string ledgers)
         {
-            if (fault.Number is FaultNumber.GroupTooSmall or FaultNumber.TableTooLarge or FaultNumber.CohortBelowPolicy)
-                return new FaultException(ExitCode.Refused, fault);
+            if (fault.Number.IsAnyOf(AnalysisFaults.GroupTooSmall, AnalysisFaults.TableTooLarge, PrivacyFaults.CohortBelowPolicy))
+                return new FaultException(fault);
             if (fault.Number.IsRefusal())
-                return new FaultException(ExitCode.Refused, fault with { Where = ledgers, Fix = FixOfLedgers });
+                return new FaultException(fault with { Where = ledgers, Fix = FixOfLedgers });
             return new FaultException(fault.Number.IsAboutInput() ? ExitCode.BadInput : ExitCode.Failed, fault);
         }
     }

@@ -27,8 +27,8 @@ public sealed class OutputFolder : IDisposable
         {
             ProtectForeignFiles(path);
             Directory.CreateDirectory(path);
-            var held = FolderLock.Hold(path) ?? throw new FaultException(ExitCode.Failed, new Fault(
-                FaultNumber.OutputInUse, "Another run is writing to this folder.",
+            var held = FolderLock.Hold(path) ?? throw new FaultException(new Fault(
+                DataFaults.OutputInUse, "Another run is writing to this folder.",
                 path, "Wait for it, stop it, or give another folder with --out."));
             if (fresh)
                 Empty(path);
@@ -37,7 +37,7 @@ public sealed class OutputFolder : IDisposable
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The folder for the results cannot be written: {e.Message.TrimEnd('.')}.",
                 path, "Give another one with --out."));
         }
@@ -77,7 +77,7 @@ public sealed class OutputFolder : IDisposable
         if (Exists(".lock") || Exists("state.db"))
             return;
         if (WorkFolders.Concat(ResultFolder.ModelFiles).FirstOrDefault(Exists) is { } found)
-            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+            throw new FaultException(new Fault(SimulationFaults.OutputHoldsAnotherJob,
                 $"The folder holds '{found}', which is not from a simulation.", path,
                 "Give another folder with --out."));
 

@@ -72,7 +72,7 @@ internal sealed class SimulatedColumns
                 wanted.Remove(column);
         }
         if (trains && wanted.Count(column => !column.NamesFiles) == _wanted.Target.Columns.Length)
-            throw new FaultException(new Fault(FaultNumber.MissingColumn,
+            throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
                 "Let the query return measurements of the patients beside the target."));
         notes.AddRange(wanted.AsParallel().AsOrdered()
@@ -100,18 +100,18 @@ internal sealed class SimulatedColumns
     {
         var key = _wanted.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
         if (PatientRoles.IsRole(name))
-            throw new FaultException(new Fault(FaultNumber.InputUnusable,
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"The column '{name}' has a special meaning, and no job can reach it.", key,
                 $"Let the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
             var all = table.Columns.Select(one => one.Name).Where(one => !PatientRoles.IsRole(one)).ToList();
             var hint = NearestName.Of(name, all) is { } nearest ? $"Did you mean '{nearest}'? " : "";
-            throw new FaultException(new Fault(FaultNumber.UnknownColumn, $"The query returns no column '{name}'.",
+            throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", all)}."));
         }
         if (IsDrafted && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } why)
-            throw new FaultException(new Fault(FaultNumber.InputUnusable, $"The job cannot use '{name}'.", key, why));
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, why));
     }
 
     // The job says what its target is, so nothing about the target's type is guessed.

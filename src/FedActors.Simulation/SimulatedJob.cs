@@ -99,7 +99,7 @@ public sealed record SimulatedJob(
         var notes = opened.Notes.ToList();
         var (preparation, said, path) = (Preparation.Of(plan.Model), plan.Patients, options.JobFile);
         if (plan.IsSum)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {PeerText.Safe(plan.Analysis)} trains no model.", $"{path}: job.analysis",
                 $"Run 'fedactors simulate {path}' without --folds, --repeat and --sweep, or remove the key."));
         var isDecided = plan.Model.IsDecided;
@@ -109,7 +109,7 @@ public sealed record SimulatedJob(
         preparation = Preparation.Of(plan.Model);
         var data = FederatedData.Of(cohort, preparation, source.Where);
         if (data.TestsOnTraining && options.Fold is not null)
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital,
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient is held out, so nothing can test the models.", source.Where, "Choose fewer folds."));
         if (data.TestsOnTraining)
             notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
@@ -197,7 +197,7 @@ public sealed record SimulatedJob(
         var (plan, source, cohort, firstNotes, _, _) = Open(options, isStatistics: true, cancel);
         var notes = firstNotes.ToList();
         if (plan.Privacy.Mode != PrivacyMode.Off)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "A simulation shows exact sums, but the job asks for noise.", $"{options.JobFile}: job.privacy.mode",
                 "Set mode = off. In a federation, the hospitals add the noise and charge their ledgers."));
         DefaultLimits.Check(plan, options.JobFile, notes);
@@ -239,10 +239,10 @@ public sealed record SimulatedJob(
         var isExternal = plan.Model.Kind == ModelKind.External;
         var program = isExternal ? file.ReadTrainer(plan.Model.Trainer, faults) : null;
         if (isExternal && program is null && faults.Count == 0)
-            faults.Add(new Fault(FaultNumber.MissingKey, "Nothing says which program trains the model.",
+            faults.Add(new Fault(InputFaults.MissingKey, "Nothing says which program trains the model.",
                 $"{path}: job.data.trainer", "Write data { trainer { command = [python3, train.py] } }."));
         if (plan.Model.IsProgram && file.Start is null && plan.StartFrom is null && faults.Count == 0)
-            faults.Add(new Fault(FaultNumber.DataFileMissing, "The job gives only the SHA-256 of its start weights.",
+            faults.Add(new Fault(InputFaults.DataFileMissing, "The job gives only the SHA-256 of its start weights.",
                 $"{path}: job.model.start", "Name the file with the start weights, for example start.safetensors."));
         if (faults.Count > 0)
             throw new FaultException(faults);
@@ -302,7 +302,7 @@ public sealed record SimulatedJob(
         if (share == EvaluationPlan.UsualHeldOut || options.Fold is null && !isColumnUsed)
             return;
         var decider = options.Fold is null ? "the column held_out" : "--folds";
-        throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+        throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
             $"evaluation.held-out has no effect, because {decider} decides who is held out.",
             $"{options.JobFile}: job.evaluation.held-out", "Remove one of them."));
     }
@@ -333,7 +333,7 @@ public sealed record SimulatedJob(
         return model;
 
         FaultException Refusal(string what, string fix) =>
-            new(new Fault(FaultNumber.NoModelToStartFrom, what, $"{options.JobFile}: job.start-from", fix));
+            new(new Fault(JobFaults.NoModelToStartFrom, what, $"{options.JobFile}: job.start-from", fix));
     }
 
     // The comparisons need the model's inputs before the run, so that they can train at the same time.
@@ -342,7 +342,7 @@ public sealed record SimulatedJob(
         if (plan.Model.IsDecided && plan.Privacy.Mode != PrivacyMode.Off)
             return plan;
         var finished = Analyse(WithoutMasks(plan) with { Start = null }, CreatePreparation, cohort, new());
-        var changes = finished.Result.Warnings.Where(warning => warning.Code == FaultNumber.InputsChanged.Code());
+        var changes = finished.Result.Warnings.Where(warning => warning.Code == AnalysisFaults.InputsChanged.Code());
         notes.AddRange(changes.Select(warning => warning.Text));
         return new PrepareInputs(plan, new CountGroups(plan).PlanIn).PlanIn(finished.State);
     }
@@ -377,7 +377,7 @@ public sealed record SimulatedJob(
         var counted = data.Hospitals.Sum(hospital => (long)CountOf(plan, hospital.Train));
         return said == 0 || said == counted
             ? counted
-            : throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
+            : throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"The job file says {said} patients, but the hospitals train on {counted}"
                     + (counted > data.Hospitals.Sum(hospital => (long)hospital.Train.Units) ? " records." : "."),
                 $"{file}: job.patients", $"Write {counted}, or remove the key: a simulation counts its patients."));

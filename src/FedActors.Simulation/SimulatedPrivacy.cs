@@ -60,7 +60,7 @@ public sealed class SimulatedPrivacy : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The folder of the hospitals' privacy ledgers cannot be written: {e.Message.TrimEnd('.')}.",
                 folder ?? "", "Give another one with --out."));
         }

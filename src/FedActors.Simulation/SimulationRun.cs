@@ -225,7 +225,7 @@ public static class SimulationRun
                     observer.RoundClosed(line, plan.LastRound);
                     break;
                 // Each start of a simulation has new keys.
-                case JobProtocol.AttemptReported { Number: FaultNumber.MembersChanged } interrupted:
+                case JobProtocol.AttemptReported { Number: HubFaults.MembersChanged } interrupted:
                     observer.Note($"Round {interrupted.Id.Round} was interrupted, so it begins again.");
                     break;
                 case JobProtocol.AttemptReported attempt:

@@ -41,7 +41,7 @@ public sealed class CoordinatorTests : ActorTest
 
         ExpectMsg<JobProtocol.JobStarted>();
         var failed = ExpectMsg<JobProtocol.AttemptReported>();
-        Assert.That((failed.Id.Attempt, failed.Number), Is.EqualTo((1, FaultNumber.Unexpected)));
+        Assert.That((failed.Id.Attempt, failed.Number), Is.EqualTo((1, OwnFaults.Unexpected)));
         Assert.That(ExpectMsg<JobProtocol.RoundReported>().Record.Id.Attempt, Is.EqualTo(2));
         ExpectMsg<JobProtocol.JobFinished>();
     }
@@ -58,7 +58,7 @@ public sealed class CoordinatorTests : ActorTest
         var plan = Plans.Small(rounds: 1, secure: true);
         var coordinator = Start(Hub(_hospitals) with { Identity = consortium.Hub }, plan);
         ExpectMsg<JobProtocol.JobStarted>();
-        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(FaultNumber.NotFinite));
+        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(JobFaults.NotFinite));
 
         isBroken = false;
         coordinator.Tell(Order(plan), TestActor);
@@ -79,14 +79,14 @@ public sealed class CoordinatorTests : ActorTest
         coordinator.Tell(new SupervisionProtocol.RoundEnded(
             new RoundId("small", 1, 1), sum, Digest.Of([]), Roster, [], DateTimeOffset.UnixEpoch, 0));
 
-        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(FaultNumber.Unexpected));
+        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(OwnFaults.Unexpected));
 
         // The coordinator also replies if it fails before it has stored the requester.
         var small = Plans.Small();
         var unknown = small with { Model = small.Model with { Kind = (ModelKind)99 } };
         coordinator.Tell(new JobProtocol.StartJob(unknown, default, Roster, GlobalModel.None), TestActor);
 
-        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(FaultNumber.Unexpected));
+        Assert.That(ExpectMsg<JobProtocol.JobFailed>().Fault.Number, Is.EqualTo(OwnFaults.Unexpected));
     }
 
     [Test]
@@ -240,7 +240,7 @@ public sealed class CoordinatorTests : ActorTest
         new(plan, PlanHash.Of(plan), Roster, GlobalModel.Of(new double[5]));
 
     private static void FailAttempt(IActorRef coordinator, int attempt) => coordinator.Tell(
-        new SupervisionProtocol.RoundFailed(new RoundId("small", 1, attempt), FaultNumber.TooFewHospitals, "Few.", []));
+        new SupervisionProtocol.RoundFailed(new RoundId("small", 1, attempt), HubFaults.TooFewHospitals, "Few.", []));
 
     private HubServices Hub(IHospitalDirectory hospitals) => new(
         hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(new ConcurrentDictionary<Digest, ImmutableArray<byte>>())),

@@ -28,7 +28,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Start("second");
         ExpectMsg<JobProtocol.JobStarted>();
         var attempt = ExpectMsg<JobProtocol.AttemptReported>();
-        Assert.That(attempt.Number, Is.EqualTo(FaultNumber.SecaggLedgerBehind));
+        Assert.That(attempt.Number, Is.EqualTo(SumFaults.SecaggLedgerBehind));
         Assert.That(attempt.Reason, Does.Contain(Restored.ToString()));
         // The next offer brought the peers' evidence to the hospital, so its own ledger now refuses.
         AssertRefused(ExpectMsg<JobProtocol.RoundReported>().Record);

@@ -89,7 +89,7 @@ public sealed class PrivateRoundTests : ActorTest
         random.SeenAtEachDraw.Clear();
         var refused = Run(plan, Site(ledger, random), round: 1);
         Assert.That(refused, Is.InstanceOf<JobTrainer.Refused>());
-        Assert.That(((JobTrainer.Refused)refused).Reason.Number, Is.EqualTo(FaultNumber.BudgetExhausted));
+        Assert.That(((JobTrainer.Refused)refused).Reason.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted));
         Assert.That(random.SeenAtEachDraw, Is.Empty, "no noise was drawn");
     }
 

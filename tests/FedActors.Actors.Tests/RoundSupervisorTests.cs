@@ -152,7 +152,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         Advance(TimeSpan.FromSeconds(61));
 
         var failed = _coordinator.ExpectMsg<SupervisionProtocol.RoundFailed>();
-        Assert.That(failed.Number, Is.EqualTo(FaultNumber.TooFewHospitals));
+        Assert.That(failed.Number, Is.EqualTo(HubFaults.TooFewHospitals));
         Assert.That(failed.Dropped.Select(drop => drop.Hospital), Is.EqualTo(Cohort[2..]));
     }
 
@@ -218,7 +218,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         _coordinator.Send(Supervisor(), Order);
 
         Assert.That(_coordinator.ExpectMsg<SupervisionProtocol.RoundFailed>().Number,
-            Is.EqualTo(FaultNumber.BlobDamaged));
+            Is.EqualTo(FileFaults.BlobDamaged));
     }
 
     [TestCase(typeof(RoundEvent.Opened), true)]
@@ -240,7 +240,7 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         }
 
         Assert.That(_coordinator.ExpectMsg<SupervisionProtocol.RoundFailed>().Number,
-            Is.EqualTo(FaultNumber.JournalFailed));
+            Is.EqualTo(FileFaults.JournalFailed));
         ExpectTerminated(supervisor);
         _coordinator.ExpectNoMsg(TimeSpan.FromMilliseconds(20));
         if (@event == typeof(RoundEvent.Opened))
@@ -265,8 +265,8 @@ public sealed class RoundSupervisorTests : VirtualTimeTest
         AwaitCondition(() => _blobs.IsEmpty, TimeSpan.FromSeconds(5), TimeSpan.FromMilliseconds(10));
     }
 
-    [TestCase(false, FaultNumber.Unexpected)]
-    [TestCase(true, FaultNumber.JournalFailed)]
+    [TestCase(false, "FA-9001")]
+    [TestCase(true, "FA-3004")]
     public void An_aggregator_that_fails_ends_the_attempt_with_a_fault_that_names_type_and_place(
         bool isDisk, FaultNumber number)
     {

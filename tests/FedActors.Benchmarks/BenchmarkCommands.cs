@@ -83,7 +83,7 @@ internal static class BenchmarkCommands
         return dropout >= 0 && (int)(dropout * hospitals) <= most
             ? dropout
             : throw new FaultException(new Fault(
-                FaultNumber.ValueOutOfRange, $"{dropout} is out of range.", "--dropout",
+                InputFaults.ValueOutOfRange, $"{dropout} is out of range.", "--dropout",
                 $"At most {most} of {hospitals} hospitals may drop out. Write a share from 0 to "
                     + $"{Math.Floor(100.0 * most / hospitals) / 100}."));
     }

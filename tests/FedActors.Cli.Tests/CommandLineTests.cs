@@ -115,7 +115,7 @@ public sealed class CommandLineTests
                 Privacy = new PrivacySummary("patient-distributed", 1.00001, 1e-5, 0.8, []),
                 Participation = new ParticipationSummary(5, 5, 0),
             },
-            Warning = new Fault(FaultNumber.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
+            Warning = new Fault(TrainingFaults.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
         };
 
         await Run(["simulate", "job.conf"], (_, _) => outcome);
@@ -393,10 +393,9 @@ public sealed class CommandLineTests
     }
 
     private static FaultException TwoFaults() => new(
-        ExitCode.Refused,
-        new Fault(FaultNumber.ValueOutOfRange, "0 is out of range.",
+        new Fault(InputFaults.ValueOutOfRange, "0 is out of range.",
             "job.conf: job.training.rounds", "Write a whole number from 1 to 10."),
-        new Fault(FaultNumber.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower job.cohort.minimum."));
+        new Fault(HubFaults.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower job.cohort.minimum."));
 
     private string[] Row(string start) =>
         Lines(_output).First(line => line.TrimStart().StartsWith(start, StringComparison.Ordinal))

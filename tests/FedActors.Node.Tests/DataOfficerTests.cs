@@ -66,7 +66,7 @@ public sealed class DataOfficerTests : IDisposable
 
         var fault = Assert.Throws<FaultException>(() => Officer.Approve("trial", acceptsDifference: true))!.Faults[0];
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.OptOutsUnusable));
+        Assert.That(fault.Number, Is.EqualTo(DataFaults.OptOutsUnusable));
         Assert.That(fault.Where, Does.EndWith("line 3"));
         Assert.That(fault.What + fault.Fix, Does.Not.Contain(id).And.Not.Contain(listed));
         File.AppendAllText(In("opted-out.txt"), id);
@@ -79,7 +79,7 @@ public sealed class DataOfficerTests : IDisposable
         File.AppendAllText(In("ward.csv"), "P3,1,true\n");
         File.WriteAllText(In("opted-out.txt"), "p3\n");
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.OptOutsUnusable));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(DataFaults.OptOutsUnusable));
     }
 
     [Test]
@@ -102,7 +102,7 @@ public sealed class DataOfficerTests : IDisposable
 
         var fault = Assert.Throws<FaultException>(() => Officer.Renew("trial"))!.Faults[0];
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.SnapshotsDiffer));
+        Assert.That(fault.Number, Is.EqualTo(HospitalFaults.SnapshotsDiffer));
         Assert.That(fault.What, Does.Contain(small));
     }
 
@@ -134,7 +134,7 @@ public sealed class DataOfficerTests : IDisposable
         Officer.Approve("trial");
         WritePatients(3);
 
-        Assert.That(FindRefusal(() => Officer.Renew("trial")), Is.EqualTo(FaultNumber.SnapshotsDiffer));
+        Assert.That(FindRefusal(() => Officer.Renew("trial")), Is.EqualTo(HospitalFaults.SnapshotsDiffer));
         Assert.That(Officer.Review("trial").Study.Approval!.Patients, Is.EqualTo(100));
     }
 
@@ -143,7 +143,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.Delete(In("opted-out.txt"));
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.OptOutsUnusable));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(DataFaults.OptOutsUnusable));
         Assert.That(Officer.Review("trial").Verdict, Is.EqualTo(Verdict.Pending));
     }
 
@@ -171,7 +171,7 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(patients);
         Receive("second");
 
-        Assert.That(FindRefusal(() => Officer.Approve("second")), isFew ? Is.EqualTo(FaultNumber.SnapshotsDiffer) : Is.Null);
+        Assert.That(FindRefusal(() => Officer.Approve("second")), isFew ? Is.EqualTo(HospitalFaults.SnapshotsDiffer) : Is.Null);
         Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings,
             isFew ? Is.Not.Empty : Is.Empty);
     }
@@ -210,7 +210,7 @@ public sealed class DataOfficerTests : IDisposable
         _clock.Advance(TimeSpan.FromDays(365));
         Officer.DeleteUnusedSnapshots();
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.StudyEnded));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(StudyFaults.StudyEnded));
         Assert.That(Officer.Review("trial").ListWarnings().Single(), Does.Contain("study close trial"));
         Assert.That(Snapshots, Has.Length.EqualTo(1));
         HearHub(Now);
@@ -238,11 +238,11 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [TestCase(365, "2028-01-01", false, null)]
-    [TestCase(365, "2028-01-01", true, FaultNumber.ClockOff)]
-    [TestCase(365, "2027-01-01", false, FaultNumber.ClockOff)]
-    [TestCase(365, "2027-12-31", false, FaultNumber.DecisionImpossible)]
-    [TestCase(364, "2028-01-01", false, FaultNumber.DecisionImpossible)]
-    [TestCase(365, "1/1/28", false, FaultNumber.Usage)]
+    [TestCase(365, "2028-01-01", true, "FA-7099")]
+    [TestCase(365, "2027-01-01", false, "FA-7099")]
+    [TestCase(365, "2027-12-31", false, "FA-8114")]
+    [TestCase(364, "2028-01-01", false, "FA-8114")]
+    [TestCase(365, "1/1/28", false, "FA-1010")]
     public void The_officer_deletes_an_ended_snapshot_only_with_a_date_that_nobody_doubts(
         int days, string today, bool hubDiffers, FaultNumber? refusal)
     {
@@ -279,8 +279,8 @@ public sealed class DataOfficerTests : IDisposable
         // The refusal is the last line.
         File.WriteAllLines(book, isMissing ? lines[..^1] : [.. lines[..^1], "{"]);
 
-        Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(FaultNumber.StudyBookUnusable));
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(FaultNumber.StudyBookUnusable));
+        Assert.That(new StudyBookFile(Node.Data).Read().Damage?.Number, Is.EqualTo(HospitalFaults.StudyBookUnusable));
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(HospitalFaults.StudyBookUnusable));
     }
 
     [Test]

@@ -162,7 +162,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         await hasCounted;
 
         Assert.That(() => JobResults.ExportModelAsync(AsResearcher(hub), "small", default),
-            Throws.TypeOf<FaultException>().With.Message.StartsWith(FaultNumber.NothingCommitted.Code()));
+            Throws.TypeOf<FaultException>().With.Message.StartsWith(HubFaults.NothingCommitted.Code()));
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         // The store answers in order, so it has deleted the state by now.
         await hub.Scheduler.Ask<BlobProtocol.Found>(
@@ -257,7 +257,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That((await Submit(hub, WriteJob(Noisy, "again"))).WasNew, Is.True);
         ended = await EndOf(hub);
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(FaultNumber.BudgetExhausted.Code()));
+        Assert.That(ended.Reason, Does.StartWith(PrivacyFaults.BudgetExhausted.Code()));
     }
 
     [Test]
@@ -274,7 +274,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(ended.Reason,
-            Does.StartWith(FaultNumber.UpdateAgainstPolicy.Code()).And.Contain("paris").And.Contain("sum"));
+            Does.StartWith(TrainingFaults.UpdateAgainstPolicy.Code()).And.Contain("paris").And.Contain("sum"));
     }
 
     private static SimulationOptions OptionsOf(string job) => new(job, null, null, [], Fresh: false);

@@ -61,7 +61,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         var refused = Assert.ThrowsAsync<FaultException>(() => SmallFederation.StartNode(second))!;
 
-        Assert.That(refused.Faults.Single().Number, Is.EqualTo(FaultNumber.PortInUse));
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(NodeFaults.PortInUse));
     }
 
     [Test]
@@ -83,8 +83,8 @@ public sealed class FederationTests : IAsyncDisposable
         Assert.That(federation.ReadResult("small")!.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4));
     }
 
-    [TestCase("cohort.minimum = 4", FaultNumber.ValueOutOfRange)]
-    [TestCase("cohort.require = [rome]", FaultNumber.UnknownHospital)]
+    [TestCase("cohort.minimum = 4", "FA-1005")]
+    [TestCase("cohort.require = [rome]", "FA-2009")]
     public void A_hub_refuses_a_job_that_its_hospitals_cannot_carry_out(string keys, FaultNumber number)
     {
         _federation.WriteJob(keys: keys);
@@ -177,7 +177,7 @@ public sealed class FederationTests : IAsyncDisposable
         hub = await _federation.StartHubWith("small");
 
         var ended = await Train(lost, JobStage.Failed);
-        Assert.That(ended, Does.StartWith(FaultNumber.HubBehind.Code()));
+        Assert.That(ended, Does.StartWith(HubFaults.HubBehind.Code()));
         await Train(further, JobStage.Done);
 
         async Task<string> Train(string job, JobStage stage)
@@ -203,7 +203,7 @@ public sealed class FederationTests : IAsyncDisposable
             _federation.Study.SignJob(further),
             TimeSpan.FromSeconds(10));
 
-        Assert.That(refused.Faults.Select(fault => fault.Number), Is.EqualTo(new[] { FaultNumber.NoModelToStartFrom }));
+        Assert.That(refused.Faults.Select(fault => fault.Number), Is.EqualTo(new[] { JobFaults.NoModelToStartFrom }));
     }
 
     [Test]
@@ -280,7 +280,7 @@ public sealed class FederationTests : IAsyncDisposable
         await using var berlin = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("berlin")),
             clock);
 
-        var told = LogLine.Of(berlin.System, FaultNumber.CertificateExpiresSoon.Code());
+        var told = LogLine.Of(berlin.System, RuntimeFaults.CertificateExpiresSoon.Code());
         clock.Advance(TimeSpan.FromDays(1));
 
         await told;

@@ -19,157 +19,157 @@ public sealed class NodeFileTests
 
     private static IEnumerable<TestCaseData> WrongFiles()
     {
-        yield return Case("{", FaultNumber.NodeFileUnreadable, "line 1");
-        yield return Case("node { role = [", FaultNumber.NodeFileUnreadable, "line 1");
-        yield return Case("job { }", FaultNumber.UnknownKey, "job");
-        yield return Case("akka { remote { untrusted-mode = off } }", FaultNumber.UnknownKey, "akka");
-        yield return Case("", FaultNumber.MissingKey, "node.role");
-        yield return Case("node { role = hospitl }", FaultNumber.UnknownName, "node.role");
-        yield return Case("node { role = hub, hubb { } }", FaultNumber.UnknownKey, "node.hubb");
-        yield return Case("node { role = hub, tls = off }", FaultNumber.UnknownKey, "node.tls");
-        yield return Case("node { role = hub, data = [1] }", FaultNumber.WrongType, "node.data");
-        yield return Case("node { role = hub, data = \"\" }", FaultNumber.MissingKey, "node.data");
-        yield return Case("node { role = hub, identity { key = a.key } }", FaultNumber.WrongType, "node.identity");
-        yield return Case("node { role = hub, identity = \"\" }", FaultNumber.MissingKey, "node.identity");
-        yield return Case("node { role = hub, hub { password = x } }", FaultNumber.UnknownKey,
+        yield return Case("{", NodeFaults.NodeFileUnreadable, "line 1");
+        yield return Case("node { role = [", NodeFaults.NodeFileUnreadable, "line 1");
+        yield return Case("job { }", InputFaults.UnknownKey, "job");
+        yield return Case("akka { remote { untrusted-mode = off } }", InputFaults.UnknownKey, "akka");
+        yield return Case("", InputFaults.MissingKey, "node.role");
+        yield return Case("node { role = hospitl }", InputFaults.UnknownName, "node.role");
+        yield return Case("node { role = hub, hubb { } }", InputFaults.UnknownKey, "node.hubb");
+        yield return Case("node { role = hub, tls = off }", InputFaults.UnknownKey, "node.tls");
+        yield return Case("node { role = hub, data = [1] }", InputFaults.WrongType, "node.data");
+        yield return Case("node { role = hub, data = \"\" }", InputFaults.MissingKey, "node.data");
+        yield return Case("node { role = hub, identity { key = a.key } }", InputFaults.WrongType, "node.identity");
+        yield return Case("node { role = hub, identity = \"\" }", InputFaults.MissingKey, "node.identity");
+        yield return Case("node { role = hub, hub { password = x } }", InputFaults.UnknownKey,
             "node.hub.password");
-        yield return Case("node { role = hub, storage { provider = postgres } }", FaultNumber.UnknownName,
+        yield return Case("node { role = hub, storage { provider = postgres } }", InputFaults.UnknownName,
             "node.storage.provider");
-        yield return Case("node { role = hub, storage { provider = SQLite.MS } }", FaultNumber.UnknownName,
+        yield return Case("node { role = hub, storage { provider = SQLite.MS } }", InputFaults.UnknownName,
             "node.storage.provider");
-        yield return Case("node { role = hub, storage { postgresql { password = x } } }", FaultNumber.UnknownKey,
+        yield return Case("node { role = hub, storage { postgresql { password = x } } }", InputFaults.UnknownKey,
             "node.storage.postgresql.password");
         yield return Case("node { role = hub, storage { postgresql { host = \"u:secret@db\" } } }",
-            FaultNumber.AddressMalformed, "node.storage.postgresql.host");
-        yield return Case("node { role = hub, storage { postgresql { host = \"\" } } }", FaultNumber.MissingKey,
+            RuntimeFaults.AddressMalformed, "node.storage.postgresql.host");
+        yield return Case("node { role = hub, storage { postgresql { host = \"\" } } }", InputFaults.MissingKey,
             "node.storage.postgresql.host");
-        yield return Case("node { role = hub, storage { postgresql { port = 0 } } }", FaultNumber.ValueOutOfRange,
+        yield return Case("node { role = hub, storage { postgresql { port = 0 } } }", InputFaults.ValueOutOfRange,
             "node.storage.postgresql.port");
-        yield return Case("node { role = hub, storage { postgresql { tls = maybe } } }", FaultNumber.WrongType,
+        yield return Case("node { role = hub, storage { postgresql { tls = maybe } } }", InputFaults.WrongType,
             "node.storage.postgresql.tls");
         yield return Case("node { role = hub, storage { postgresql { host = db.example.org, tls = off } } }",
-            FaultNumber.DatabaseUnencrypted, "node.storage.postgresql.tls");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), FaultNumber.HubOfTwoNodes,
+            RuntimeFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), NodeFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("self = \"a:1\""), FaultNumber.HubOfTwoNodes, "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = []"), FaultNumber.MissingKey,
+        yield return Case(Hub("self = \"a:1\""), NodeFaults.HubOfTwoNodes, "node.hub.cluster.nodes");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = []"), InputFaults.MissingKey,
             "node.hub.cluster.roles");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [coordinator, observer]"),
-            FaultNumber.UnknownName, "node.hub.cluster.roles");
-        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = coordinator"), FaultNumber.WrongType,
+            InputFaults.UnknownName, "node.hub.cluster.roles");
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = coordinator"), InputFaults.WrongType,
             "node.hub.cluster.roles");
-        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), FaultNumber.NodeOfItsOwn,
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), NodeFaults.NodeOfItsOwn,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), FaultNumber.NodeOfItsOwn,
+        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), NodeFaults.NodeOfItsOwn,
             "node.hub.cluster.self");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [\"a b\"]"),
-            FaultNumber.ValueOutOfRange, "node.hub.cluster.hospitals");
+            InputFaults.ValueOutOfRange, "node.hub.cluster.hospitals");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [rome, rome]"),
-            FaultNumber.DuplicateName, "node.hub.cluster.hospitals");
+            InputFaults.DuplicateName, "node.hub.cluster.hospitals");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", listen = \"0.0.0.0:1\""),
-            FaultNumber.AddressMalformed, "node.hub.cluster.listen");
-        yield return Case(Hospital("", "attachment = inside"), FaultNumber.UnknownName, "node.hospital.attachment");
-        yield return Case(Hospital("", "attachment = member"), FaultNumber.MissingKey, "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a:1\"]"), FaultNumber.NodeOfItsOwn, "node.hospital.cluster.self");
-        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), FaultNumber.NodeOfItsOwn,
+            RuntimeFaults.AddressMalformed, "node.hub.cluster.listen");
+        yield return Case(Hospital("", "attachment = inside"), InputFaults.UnknownName, "node.hospital.attachment");
+        yield return Case(Hospital("", "attachment = member"), InputFaults.MissingKey, "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\"]"), NodeFaults.NodeOfItsOwn, "node.hospital.cluster.self");
+        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), NodeFaults.NodeOfItsOwn,
             "node.hospital.cluster.self");
-        yield return Case(Member("self = \"b:1\""), FaultNumber.HubOfTwoNodes, "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), FaultNumber.HubOfTwoNodes,
+        yield return Case(Member("self = \"b:1\""), NodeFaults.HubOfTwoNodes, "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), NodeFaults.HubOfTwoNodes,
             "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a\"], self = \"b:1\""), FaultNumber.AddressMalformed,
+        yield return Case(Member("nodes = [\"a\"], self = \"b:1\""), RuntimeFaults.AddressMalformed,
             "node.hospital.cluster.nodes");
         yield return Case(Member("nodes = [\"a:1\"], self = \"b:1\", stable-after = 2m"),
-            FaultNumber.ValueOutOfRange, "node.hospital.cluster.stable-after");
+            InputFaults.ValueOutOfRange, "node.hospital.cluster.stable-after");
         yield return Case(Member("nodes = [\"a:1\"], self = \"b:1\", roles = [coordinator]"),
-            FaultNumber.UnknownKey, "node.hospital.cluster.roles");
+            InputFaults.UnknownKey, "node.hospital.cluster.roles");
         yield return Case(Hospital("", "cluster { nodes = [\"a:1\"], self = \"b:1\" }"),
-            FaultNumber.SettingOfAnotherRole, "node.hospital.cluster");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), FaultNumber.HubOfTwoNodes,
+            HospitalFaults.SettingOfAnotherRole, "node.hospital.cluster");
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), NodeFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), FaultNumber.NodeNotOfHub,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), NodeFaults.NodeNotOfHub,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), FaultNumber.NodeNotOfHub,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), NodeFaults.NodeNotOfHub,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c\"], self = \"a:1\""), FaultNumber.AddressMalformed,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c\"], self = \"a:1\""), RuntimeFaults.AddressMalformed,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:0\"], self = \"a:1\""), FaultNumber.AddressMalformed,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:0\"], self = \"a:1\""), RuntimeFaults.AddressMalformed,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\""), FaultNumber.HubNeedsServer,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\""), NodeFaults.HubNeedsServer,
             "node.storage.provider");
         yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"a:1\", stable-after = 0s"),
-            FaultNumber.ValueOutOfRange, "node.hub.cluster.stable-after");
-        yield return Case(Hub("strategy = static-quorum"), FaultNumber.UnknownKey, "node.hub.cluster.strategy");
-        yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", FaultNumber.AddressMalformed,
+            InputFaults.ValueOutOfRange, "node.hub.cluster.stable-after");
+        yield return Case(Hub("strategy = static-quorum"), InputFaults.UnknownKey, "node.hub.cluster.strategy");
+        yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.address");
-        yield return Case(Hospital("", "without-noise = \"\""), FaultNumber.UnknownName, "node.hospital.without-noise");
-        yield return Case(Hospital("", "hub = [\"a b:1\"]"), FaultNumber.AddressMalformed, "node.hospital.hub");
-        yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", FaultNumber.AddressMalformed,
+        yield return Case(Hospital("", "without-noise = \"\""), InputFaults.UnknownName, "node.hospital.without-noise");
+        yield return Case(Hospital("", "hub = [\"a b:1\"]"), RuntimeFaults.AddressMalformed, "node.hospital.hub");
+        yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.listen");
-        yield return Case("node { role = hub, hub { listen = \"a b\" } }", FaultNumber.AddressMalformed,
+        yield return Case("node { role = hub, hub { listen = \"a b\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.listen");
-        yield return Case("node { role = hub, hub { listen = [1, 2] } }", FaultNumber.WrongType, "node.hub.listen");
-        yield return Case("node { role = hub, hub { patience = 30 } }", FaultNumber.WrongType, "node.hub.patience");
-        yield return Case("node { role = hub, hub { patience = 1s } }", FaultNumber.ValueOutOfRange,
+        yield return Case("node { role = hub, hub { listen = [1, 2] } }", InputFaults.WrongType, "node.hub.listen");
+        yield return Case("node { role = hub, hub { patience = 30 } }", InputFaults.WrongType, "node.hub.patience");
+        yield return Case("node { role = hub, hub { patience = 1s } }", InputFaults.ValueOutOfRange,
             "node.hub.patience");
-        yield return Case("node { role = hub, hub { patienc = 30s } }", FaultNumber.UnknownKey, "node.hub.patienc");
+        yield return Case("node { role = hub, hub { patienc = 30s } }", InputFaults.UnknownKey, "node.hub.patienc");
         foreach (var listen in (string[])["0.0.0.0", "10.0.0.7", "hub.example.org", ""])
             yield return Case($"node {{ role = hub, hub {{ management {{ listen = \"{listen}\" }} }} }}",
-                FaultNumber.EndpointNotProtected, "node.hub.management.listen");
-        yield return Case("node { role = hub, hub { management { listen = [1] } } }", FaultNumber.WrongType,
+                NodeFaults.EndpointNotProtected, "node.hub.management.listen");
+        yield return Case("node { role = hub, hub { management { listen = [1] } } }", InputFaults.WrongType,
             "node.hub.management.listen");
-        yield return Case("node { role = hub, hub { management { port = 0 } } }", FaultNumber.ValueOutOfRange,
+        yield return Case("node { role = hub, hub { management { port = 0 } } }", InputFaults.ValueOutOfRange,
             "node.hub.management.port");
-        yield return Case("node { role = hub, hub { management { port = some } } }", FaultNumber.WrongType,
+        yield return Case("node { role = hub, hub { management { port = some } } }", InputFaults.WrongType,
             "node.hub.management.port");
-        yield return Case("node { role = hub, hub { management { password = x } } }", FaultNumber.UnknownKey,
+        yield return Case("node { role = hub, hub { management { password = x } } }", InputFaults.UnknownKey,
             "node.hub.management.password");
-        yield return Case("node { role = hub, hub { petabridge-port = off } }", FaultNumber.WrongType,
+        yield return Case("node { role = hub, hub { petabridge-port = off } }", InputFaults.WrongType,
             "node.hub.petabridge-port");
         // 7072 is the default port for operators.
         foreach (var port in (int[])[7071, 7072])
             yield return Case($"node {{ role = hub, hub {{ address = \"a:7071\", cluster {{ nodes = [\"a:{port}\"], "
-                + $"self = \"a:{port}\" }} }} }}", FaultNumber.PortTakenTwice, "node.hub.cluster.self");
+                + $"self = \"a:{port}\" }} }} }}", NodeFaults.PortTakenTwice, "node.hub.cluster.self");
         yield return Case("node { role = hub, hub { address = \"a:7071\", management.port = 7071 } }",
-            FaultNumber.PortTakenTwice, "node.hub.management.port");
-        yield return Case("node { role = hub, hub { listen = [a] } }", FaultNumber.WrongType, "node.hub.listen");
-        yield return Case("node { role = hub, hospital { hub = [] } }", FaultNumber.SettingOfAnotherRole,
+            NodeFaults.PortTakenTwice, "node.hub.management.port");
+        yield return Case("node { role = hub, hub { listen = [a] } }", InputFaults.WrongType, "node.hub.listen");
+        yield return Case("node { role = hub, hospital { hub = [] } }", HospitalFaults.SettingOfAnotherRole,
             "node.hospital");
-        yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", FaultNumber.SettingOfAnotherRole, "node.hub");
-        yield return Case("node { role = hospital }", FaultNumber.MissingKey, "node.hospital.datasets");
-        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), FaultNumber.AddressMalformed, "node.hospital.proxy.address");
-        yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""), FaultNumber.AddressMalformed,
+        yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", HospitalFaults.SettingOfAnotherRole, "node.hub");
+        yield return Case("node { role = hospital }", InputFaults.MissingKey, "node.hospital.datasets");
+        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), RuntimeFaults.AddressMalformed, "node.hospital.proxy.address");
+        yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""), RuntimeFaults.AddressMalformed,
             "node.hospital.proxy.address");
-        yield return Case("node { role = hub, log = xml }", FaultNumber.UnknownName, "node.log");
-        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"), FaultNumber.EndpointNotProtected,
+        yield return Case("node { role = hub, log = xml }", InputFaults.UnknownName, "node.log");
+        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"), NodeFaults.EndpointNotProtected,
             "node.hospital.management.listen");
-        yield return Case(Hospital("", "management { port = auto }"), FaultNumber.WrongType,
+        yield return Case(Hospital("", "management { port = auto }"), InputFaults.WrongType,
             "node.hospital.management.port");
-        yield return Case(Hospital("", "secure-sums-only = maybe"), FaultNumber.WrongType,
+        yield return Case(Hospital("", "secure-sums-only = maybe"), InputFaults.WrongType,
             "node.hospital.secure-sums-only");
-        yield return Case(Hospital("", "programs-at-once = 0"), FaultNumber.ValueOutOfRange,
+        yield return Case(Hospital("", "programs-at-once = 0"), InputFaults.ValueOutOfRange,
             "node.hospital.programs-at-once");
-        yield return Case(Hospital("", "secure-sum-only = on"), FaultNumber.UnknownKey,
+        yield return Case(Hospital("", "secure-sum-only = on"), InputFaults.UnknownKey,
             "node.hospital.secure-sum-only");
-        yield return Case(Hospital(Query), FaultNumber.MissingKey, "node.hospital.datasets.ward.query");
-        yield return Case(Patients("query-file = q.sql"), FaultNumber.NotAllowedTogether,
+        yield return Case(Hospital(Query), InputFaults.MissingKey, "node.hospital.datasets.ward.query");
+        yield return Case(Patients("query-file = q.sql"), InputFaults.NotAllowedTogether,
             "node.hospital.datasets.ward.query");
-        yield return Case(Hospital(Query, "datasets.ward.query-file = nowhere.sql"), FaultNumber.DataFileMissing,
+        yield return Case(Hospital(Query, "datasets.ward.query-file = nowhere.sql"), InputFaults.DataFileMissing,
             "node.hospital.datasets.ward.query-file");
-        yield return Case(Patients("files = [p.csv]"), FaultNumber.UnknownKey, "node.hospital.datasets.ward.files");
-        yield return Case(Patients("source = postgresql"), FaultNumber.MissingKey,
+        yield return Case(Patients("files = [p.csv]"), InputFaults.UnknownKey, "node.hospital.datasets.ward.files");
+        yield return Case(Patients("source = postgresql"), InputFaults.MissingKey,
             "node.hospital.datasets.ward.connection-file");
-        yield return Case(Patients("source = postgresql, connection-file = nowhere"), FaultNumber.DataFileMissing,
+        yield return Case(Patients("source = postgresql, connection-file = nowhere"), InputFaults.DataFileMissing,
             "node.hospital.datasets.ward.connection-file");
-        yield return Case(Patients("sha256 { \"p.csv\" = abc }"), FaultNumber.WrongType,
+        yield return Case(Patients("sha256 { \"p.csv\" = abc }"), InputFaults.WrongType,
             "node.hospital.datasets.ward.sha256");
-        yield return Case(Patients("memory = 1"), FaultNumber.ValueOutOfRange, "node.hospital.datasets.ward.memory");
-        yield return Case(Patients("time-limit = 0s"), FaultNumber.ValueOutOfRange,
+        yield return Case(Patients("memory = 1"), InputFaults.ValueOutOfRange, "node.hospital.datasets.ward.memory");
+        yield return Case(Patients("time-limit = 0s"), InputFaults.ValueOutOfRange,
             "node.hospital.datasets.ward.time-limit");
-        yield return Case(Hospital("", "privacy { policy = p.conf }"), FaultNumber.PolicyWithoutLedger,
+        yield return Case(Hospital("", "privacy { policy = p.conf }"), NodeFaults.PolicyWithoutLedger,
             "node.hospital.privacy.ledger");
-        yield return Case(Hospital("", "privacy { ledger = p.ledger }"), FaultNumber.PolicyWithoutLedger,
+        yield return Case(Hospital("", "privacy { ledger = p.ledger }"), NodeFaults.PolicyWithoutLedger,
             "node.hospital.privacy.policy");
-        yield return Case(Hospital("", "privacy { epsilon = 1 }"), FaultNumber.UnknownKey,
+        yield return Case(Hospital("", "privacy { epsilon = 1 }"), InputFaults.UnknownKey,
             "node.hospital.privacy.epsilon");
     }
 
@@ -240,7 +240,7 @@ public sealed class NodeFileTests
 
     [Test]
     public void A_missing_node_file_is_refused() =>
-        Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(FaultNumber.NodeFileMissing));
+        Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(NodeFaults.NodeFileMissing));
 
     [Test]
     public void A_node_with_the_identity_of_another_role_does_not_start()
@@ -249,7 +249,7 @@ public sealed class NodeFileTests
         File.WriteAllText(file, $"node {{ role = hospital\n{Good} }}");
 
         Assert.That(() => MemberIdentity.Open(NodeFile.Read(file), TimeProvider.System),
-            Refused(FaultNumber.IdentityOfAnotherRole));
+            Refused(RuntimeFaults.IdentityOfAnotherRole));
     }
 
     [TestCase(-1, ExitCode.NotReady)]
@@ -272,7 +272,7 @@ public sealed class NodeFileTests
         File.Copy(office.KeyOf("paris"), office.KeyOf("berlin"), overwrite: true);
 
         Assert.That(() => MemberIdentity.Open(NodeFile.Read(file), TimeProvider.System),
-            Refused(FaultNumber.KeyOfAnother));
+            Refused(RuntimeFaults.KeyOfAnother));
     }
 
     [Test]
@@ -285,7 +285,7 @@ public sealed class NodeFileTests
         HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(office.PathOf("berlin", "none")), HoldoutKeyFile.Draw());
 
         Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
-            Refused(FaultNumber.PolicyMissing));
+            Refused(PrivacyFaults.PolicyMissing));
     }
 
     [Test]
@@ -295,7 +295,7 @@ public sealed class NodeFileTests
             "hub { cluster { nodes = [\"127.0.0.1:1\"], self = \"127.0.0.1:1\", hospitals = [berlin, rome] } }");
 
         Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
-            Refused(FaultNumber.UnknownHospital));
+            Refused(JobFaults.UnknownHospital));
     }
 
     [Test]
@@ -306,7 +306,7 @@ public sealed class NodeFileTests
             "hub", $"hub {{ cluster {{ nodes = [\"{address}\"], self = \"{address}\" }} }}");
 
         Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
-            Refused(FaultNumber.PortTakenTwice));
+            Refused(NodeFaults.PortTakenTwice));
     }
 
     [Test]
@@ -314,7 +314,7 @@ public sealed class NodeFileTests
     {
         var file = Federation.NodeFile("berlin", Good);
 
-        Assert.That(() => JobFile.Open(file, []), Refused(FaultNumber.UnknownKey));
+        Assert.That(() => JobFile.Open(file, []), Refused(InputFaults.UnknownKey));
     }
 
     private static string Hub(string cluster) => $"node {{ role = hub, hub {{ cluster {{ {cluster} }} }} }}";

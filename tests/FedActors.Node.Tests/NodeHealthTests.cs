@@ -85,10 +85,10 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow);
         await using var node = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("bonn")), clock);
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Has.None.EqualTo(FaultNumber.CertificateOutOfDate));
+            Has.None.EqualTo(RuntimeFaults.CertificateOutOfDate));
         clock.AdjustTime(DateTimeOffset.UtcNow.AddYears(11));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Has.One.EqualTo(FaultNumber.CertificateOutOfDate));
+            Has.One.EqualTo(RuntimeFaults.CertificateOutOfDate));
     }
 
     [Test]
@@ -135,7 +135,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         StorageTrouble.Of(node.System).Begin(new IOException("database or disk is full"));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Is.EqualTo((FaultNumber[])[FaultNumber.HubNotReady, FaultNumber.DiskLow]));
+            Is.EqualTo((FaultNumber[])[JobFaults.HubNotReady, RuntimeFaults.DiskLow]));
     }
 
     [Test]
@@ -151,7 +151,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         server.Kill();
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Is.EqualTo((FaultNumber[])[FaultNumber.DatabaseUnreachable]));
+            Is.EqualTo((FaultNumber[])[PeerFaults.DatabaseUnreachable]));
         StorageTrouble.Of(node.System).Begin(new TimeoutException("An operator's command failed meanwhile."));
         server.Restart();
         Assert.That(await node.Health.CheckAsync(default), Is.Empty);

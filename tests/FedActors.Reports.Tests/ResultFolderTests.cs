@@ -137,7 +137,7 @@ public sealed class ResultFolderTests
         var fault = Assert.Throws<FaultException>(() => new ResultFolder(_folder).Read())!;
 
         Assert.That((fault.ExitCode, fault.Faults[0].Number),
-            Is.EqualTo((ExitCode.Failed, FaultNumber.ResultUnreadable)));
+            Is.EqualTo((ExitCode.Failed, DescribeFaults.ResultUnreadable)));
         Assert.That(fault.Faults[0].Where, Does.EndWith(file));
         Assert.That(fault.Faults[0].What.Contains("another version of FedActors"), Is.EqualTo(content is null));
     }
@@ -149,7 +149,7 @@ public sealed class ResultFolderTests
         var fault = Assert.Throws<FaultException>(() =>
             new ResultFolder(PathOf("file")).WriteModel(MadeUpRun.Rounds, MadeUpRun.Model))!;
         Assert.That((fault.ExitCode, fault.Faults[0].Number),
-            Is.EqualTo((ExitCode.Failed, FaultNumber.OutputUnwritable)));
+            Is.EqualTo((ExitCode.Failed, FileFaults.OutputUnwritable)));
     }
 
     [Test]
@@ -160,7 +160,7 @@ public sealed class ResultFolderTests
         var fault = Assert.Throws<FaultException>(() => Write())!;
 
         Assert.That((fault.ExitCode, fault.Faults[0].Number),
-            Is.EqualTo((ExitCode.Failed, FaultNumber.OutputUnwritable)));
+            Is.EqualTo((ExitCode.Failed, FileFaults.OutputUnwritable)));
         Assert.That(fault.Faults[0].Where, Does.EndWith("report.html"));
         Assert.That(new ResultFolder(_folder).Read(), Is.Null);
         Assert.That(Directory.EnumerateFiles(_folder, ".*"), Is.Empty, "temporary files");

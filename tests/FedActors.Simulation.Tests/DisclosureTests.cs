@@ -48,7 +48,7 @@ public sealed class DisclosureTests : IDisposable
         var refusal = Fail($"target = died\n{keys}");
 
         Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
-            Is.EqualTo((FaultNumber.TrainingNeedsNoise, ExitCode.Refused)));
+            Is.EqualTo((PrivacyFaults.TrainingNeedsNoise, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -127,7 +127,7 @@ public sealed class DisclosureTests : IDisposable
         var refusal = Fail($"{Describe}, minimum-count = 1, where = \"age > 96\"");
 
         Assert.That(
-            (refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((FaultNumber.CountBelowPolicy, ExitCode.Refused)));
+            (refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((HospitalFaults.CountBelowPolicy, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -170,7 +170,7 @@ public sealed class DisclosureTests : IDisposable
 
         foreach (var refusal in (FaultException[])[Fail(Job), simulated])
             Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
-                Is.EqualTo((FaultNumber.TableTooLarge, ExitCode.Refused)));
+                Is.EqualTo((AnalysisFaults.TableTooLarge, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -201,7 +201,7 @@ public sealed class DisclosureTests : IDisposable
 
         Assert.That(result.Steps.Select(step => step.Hospitals), Has.All.EqualTo((string[])["a", "b", "c"]));
         Assert.That(result.Metrics, Is.Not.Null);
-        Assert.That(result.Warnings.Select(warning => warning.Code), Has.None.EqualTo(FaultNumber.NotFinite.Code()));
+        Assert.That(result.Warnings.Select(warning => warning.Code), Has.None.EqualTo(JobFaults.NotFinite.Code()));
         Assert.That(simulated.Summary.WeightsSha256, Is.EqualTo(result.WeightsSha256));
     }
 
@@ -285,7 +285,7 @@ public sealed class DisclosureTests : IDisposable
 
         Assert.That(other.ToBytes(), Is.EqualTo(result.ToBytes()));
         Assert.That(AddUpAnswers()[1..], Is.EqualTo(totals[1..]));
-        var warning = result.Warnings.Single(one => one.Code == FaultNumber.InputsChanged.Code()).Text;
+        var warning = result.Warnings.Single(one => one.Code == AnalysisFaults.InputsChanged.Code()).Text;
         Assert.That(warning, Does.StartWith("'x'").And.EndsWith("It is not an input."));
         Assert.That(simulated.Notes, Has.Member(warning));
     }
@@ -345,7 +345,7 @@ public sealed class DisclosureTests : IDisposable
         var rows = result.FindTable("patients")!.Rows.ToLookup(row => row.Labels[0], row => row.Values[0]);
         Assert.That(rows["x"], Is.Not.Empty.And.All.NaN);
         Assert.That(rows["age"], Has.None.NaN);
-        Assert.That(result.Warnings.Select(warning => warning.Code), Has.Member(FaultNumber.GroupHidden.Code()));
+        Assert.That(result.Warnings.Select(warning => warning.Code), Has.Member(AnalysisFaults.GroupHidden.Code()));
     }
 
     [Test]

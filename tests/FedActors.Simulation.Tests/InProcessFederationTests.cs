@@ -273,7 +273,7 @@ public sealed class InProcessFederationTests
         var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small(minimum: 5, attempts: 3), sites))!
             .Faults.Single();
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.HospitalUnfit));
+        Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.HospitalUnfit));
         Assert.That(fault.What, Does.Contain("Round 1, attempt 1").And.Contain("h03").And.Contain("job.inputs"));
     }
 
@@ -393,7 +393,7 @@ public sealed class InProcessFederationTests
 
         var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small() with { Seed = 8 }, Plans.Sites()));
 
-        Assert.That(fault!.Faults.Single().Number, Is.EqualTo(FaultNumber.OutputHoldsAnotherJob));
+        Assert.That(fault!.Faults.Single().Number, Is.EqualTo(SimulationFaults.OutputHoldsAnotherJob));
     }
 
     [Test]
@@ -446,7 +446,7 @@ public sealed class InProcessFederationTests
             job => new StoppedAnalysis(TrainingRounds.Alone(job), sums: 2), hospitals, SimulationStorage.In(folder), null);
         var stop = Assert.ThrowsAsync<FaultException>(() =>
             federation.RunAsync(plan, PlanHash.Of(plan), [.. hospitals.Keys], _ => { }, CancellationToken.None));
-        Assert.That(stop!.Faults.Single().Number, Is.EqualTo(FaultNumber.JobAborted));
+        Assert.That(stop!.Faults.Single().Number, Is.EqualTo(HubFaults.JobAborted));
     }
 
     private async Task<ImmutableArray<double>> ModelAfter(Plans.SampleSite[] sites, int round)

@@ -66,7 +66,7 @@ public sealed class KnownStepsTests
     {
         var outcome = await RunAsync(stepOfTemperature: "100");
 
-        Assert.That(outcome.Warning?.Number, Is.EqualTo(FaultNumber.UpdatesShortened));
+        Assert.That(outcome.Warning?.Number, Is.EqualTo(TrainingFaults.UpdatesShortened));
         Assert.That(ReadResult().Warnings.Single(warning => warning.Code == "FA-4031").Text,
             Does.Contain("Beyond the range: 'temperature'.").And.Not.Contain("learning-rate"));
     }

@@ -111,7 +111,7 @@ public sealed class PrivateFederationTests
         {
             var fault = Assert.ThrowsAsync<FaultException>(() => RunOnce($"hub-{run}"));
             Assert.That(fault!.ExitCode, Is.EqualTo(ExitCode.Refused));
-            Assert.That(fault.Faults.Single().Number, Is.EqualTo(FaultNumber.BudgetExhausted));
+            Assert.That(fault.Faults.Single().Number, Is.EqualTo(PrivacyFaults.BudgetExhausted));
         }
 
         async Task RunOnce(string hub)

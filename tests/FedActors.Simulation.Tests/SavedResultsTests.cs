@@ -65,7 +65,7 @@ public sealed class SavedResultsTests
 
     private void AssertDiverged(RunOutcome outcome)
     {
-        Assert.That(outcome.Warning?.Number, Is.EqualTo(FaultNumber.TrainingRanAway));
+        Assert.That(outcome.Warning?.Number, Is.EqualTo(TrainingFaults.TrainingRanAway));
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), Does.Contain("FA-4030"));
     }
 

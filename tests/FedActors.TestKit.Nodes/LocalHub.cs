@@ -13,7 +13,7 @@ namespace FedActors.TestKit;
 /// </summary>
 public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
 {
-    private static readonly Fault Lost = new(FaultNumber.HubUnreachable, "The question or its answer is lost.", "", "");
+    private static readonly Fault Lost = new(RuntimeFaults.HubUnreachable, "The question or its answer is lost.", "", "");
 
     private SplitMix64? _random;
     private int[] _disturbed = [];
@@ -39,7 +39,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
     public Task FetchAsync(Download file, CancellationToken stop) => CountAsync(async () =>
     {
         if (files.Find(hospital, file.Name) is not { } bytes)
-            throw new HubException(new Fault(FaultNumber.FileNotOffered, "The hub does not offer this file.", "", ""), true);
+            throw new HubException(new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
         await file.ReadAsync(new MemoryStream([.. bytes[file.Received..]]), bytes.Length, () => { }, stop);
         return true;
     });

@@ -13,7 +13,7 @@ public sealed class StoppedAnalysis(IAnalysis analysis, int sums) : IAnalysis
     public Step? NextStep(State state)
     {
         if (state.Sums == sums)
-            throw new FaultException(new Fault(FaultNumber.JobAborted, "The test stops the job.", "", ""));
+            throw new FaultException(new Fault(HubFaults.JobAborted, "The test stops the job.", "", ""));
         return analysis.NextStep(state);
     }
 

@@ -51,7 +51,7 @@ internal sealed class CheckHospitals(JobPlan job, CountCohort cohort) : IAnalysi
             return Plan(state).Warn(result, flags.Hospitals).Explain($"Each hospital compared its columns{relations} "
                 + "with those of the other hospitals. These checks changed no number.");
         if (HasEnoughData(state))
-            return result.Warn(FaultNumber.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
+            return result.Warn(CheckFaults.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
                 + "compare their data. Declare the range of each column in the dictionary.");
         return result.Explain("The hospitals did not compare their data. That needs columns of at least "
             + $"{CheckedColumn.EnoughPatients} patients.");

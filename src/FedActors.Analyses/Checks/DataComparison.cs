@@ -83,7 +83,7 @@ internal sealed class DataComparison
             result = result.Warn(kind.Number, text);
         }
         return ListSpellings(result.MinimumCount)
-            .Aggregate(result, (soFar, advice) => soFar.Warn(FaultNumber.ColumnDoubtful, advice));
+            .Aggregate(result, (soFar, advice) => soFar.Warn(CheckFaults.ColumnDoubtful, advice));
     }
 
     // Sound hospitals notice unlike shares too. So this kind counts only if no hospital has found its cause.

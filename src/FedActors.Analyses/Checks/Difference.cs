@@ -47,10 +47,10 @@ internal sealed record Difference(string Says, string Cause)
         get
         {
             if (this == Outliers)
-                return FaultNumber.ColumnDoubtful;
+                return CheckFaults.ColumnDoubtful;
             return this == Relation || this == Contradiction
-                ? FaultNumber.OutcomeContradicts
-                : FaultNumber.HospitalDiffers;
+                ? CheckFaults.OutcomeContradicts
+                : CheckFaults.HospitalDiffers;
         }
     }
 

@@ -41,12 +41,12 @@ internal static class ScoreCheck
     /// <param name="hospitals">The total of <see cref="Count"/>.</param>
     public static JobResult Warn(JobResult result, double hospitals)
     {
-        var code = FaultNumber.OutcomeContradicts.Code();
+        var code = CheckFaults.OutcomeContradicts.Code();
         if (hospitals == 0 || result.Warnings.Any(warning => warning.Code == code))
             return result;
         var outcome = result.Plan is { } plan ? Preparation.Of(plan.Model).Target.Name : "";
         var subject = outcome.Length > 0 ? $"the outcome '{outcome}'" : "the outcome";
-        return result.Warn(FaultNumber.OutcomeContradicts, Difference.Contradiction.Warn(hospitals, subject));
+        return result.Warn(CheckFaults.OutcomeContradicts, Difference.Contradiction.Warn(hospitals, subject));
     }
 
     private static Finding? CompareOutput(Predictions rows, int output)

@@ -11,23 +11,23 @@ internal static class Caveats
     public static JobResult AddTo(JobResult result, PatientStatistics shown)
     {
         if (shown.Records != shown.Patients)
-            result = result.Warn(FaultNumber.DescriptionCaveat, DescribeRecords(shown));
+            result = result.Warn(DescribeFaults.DescriptionCaveat, DescribeRecords(shown));
         if (shown.GroupsOverlap)
-            result = result.Warn(FaultNumber.DescriptionCaveat, $"'{shown.Target}' changes between the records of a "
+            result = result.Warn(DescribeFaults.DescriptionCaveat, $"'{shown.Target}' changes between the records of a "
                 + "patient, so a patient can be in several groups. A group with more records for each patient gets "
                 + "higher shares. To compare the groups, use one record of each patient.");
         if (shown.LeftOut != 0)
-            result = result.Warn(FaultNumber.DescriptionCaveat,
+            result = result.Warn(DescribeFaults.DescriptionCaveat,
                 $"{(shown.LeftOut < 0 ? "A few" : $"{shown.LeftOut:#,0}")} patients are not counted, because they "
                 + $"have no usable value in '{string.Join("' or '", shown.Needed)}'.");
         if (shown.HidesSurvival)
-            result = result.Warn(FaultNumber.GroupHidden, "The survival curve is hidden, because it has fewer than "
+            result = result.Warn(AnalysisFaults.GroupHidden, "The survival curve is hidden, because it has fewer than "
                 + $"{result.MinimumCount:#,0} events or patients.");
         if (shown.Survival is { LeftOut: > 0 and var leftOut })
-            result = result.Warn(FaultNumber.DescriptionCaveat, $"The survival curve leaves out about {leftOut:#,0} "
+            result = result.Warn(DescribeFaults.DescriptionCaveat, $"The survival curve leaves out about {leftOut:#,0} "
                 + "patients. Their time is missing, or their event is neither yes nor no.");
         if (shown.Noise > 0)
-            result = result.Warn(FaultNumber.NoiseCaveat, $"One count is off by roughly {shown.Noise:#,0}, a total by "
+            result = result.Warn(DescribeFaults.NoiseCaveat, $"One count is off by roughly {shown.Noise:#,0}, a total by "
                 + "more. With noise, a hospital counts only its training patients, about four of five. If a patient "
                 + "has several records, they share one count. A mean or a deviation that the noise makes unreliable "
                 + "is left out.");

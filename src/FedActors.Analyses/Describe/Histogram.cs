@@ -57,7 +57,7 @@ internal static class Histogram
     {
         var last = summary.Mean + HalfWidth * summary.Deviation;
         if (!(last > 0) && summary.Known > 0)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The time '{column}' is 0 for all patients.", "job.target.time",
                 "Check how the query makes the time."));
         // Short intervals first: most events and departures are early if a few patients are followed for long.

@@ -21,7 +21,7 @@ internal static class MomentSums
     public static (double Mean, double Variance) Read(long count, ReadOnlySpan<double> totals)
     {
         var parts = WideNumbers.ReadExactly(totals[..Length]) ?? throw new FaultException(new Fault(
-            FaultNumber.ScaleUnusable, "The values of a column are too large for an exact sum.", "job.inputs",
+            AnalysisFaults.ScaleUnusable, "The values of a column are too large for an exact sum.", "job.inputs",
             "Give the column a larger unit."));
         var sum = parts[0] + parts[1];
         var squares = (parts[2] + parts[3]) << WideNumbers.FractionBits;

@@ -72,7 +72,7 @@ public sealed partial record PatientStatistics(
         var summaries = PreparationStatistics.SummariesOf(first.Who, sums);
         if (patients < records && questions.Any(question => question is GroupsQuestion)
             && !questions.Any(question => question is CrossTableQuestion or GroupsQuestion { IsSurvival: true }))
-            throw new FaultException(new Fault(FaultNumber.ResultUnreadable,
+            throw new FaultException(new Fault(DescribeFaults.ResultUnreadable,
                 "Some patients have several records, but these statistics count only records.", "job.name",
                 "A hospital's patients changed between two sums. Give the job another name, and run it again."));
         var columns = ImmutableArray.CreateBuilder<ColumnDescription>();

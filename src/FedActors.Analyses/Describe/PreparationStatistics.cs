@@ -73,10 +73,10 @@ public static class PreparationStatistics
         if (inputs.IsEmpty
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
             throw new FaultException(new Fault(
-                FaultNumber.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
+                DescribeFaults.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
                 OneRowAdvice));
         if (inputs.IsEmpty)
-            throw new FaultException(new Fault(FaultNumber.ConstantColumn, "No column can be an input of the model.",
+            throw new FaultException(new Fault(DescribeFaults.ConstantColumn, "No column can be an input of the model.",
                 "job.inputs", "Check the query. It needs columns with different values beside the target."));
         // Shares change the steps of training. A job that scales all its numbers itself keeps the steps that it chose.
         var numbers = preparation.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category);
@@ -129,7 +129,7 @@ public static class PreparationStatistics
         {
             // Without the column, the patients whom missing = drop has left out would silently return.
             if (!input.IsOptional || input.Missing == MissingRule.Drop)
-                throw new FaultException(new Fault(FaultNumber.InputUnusable,
+                throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                     $"The job lists '{input.Column}', but this column {why}.", "job.inputs",
                     $"Remove it from the inputs, or correct the query.{advice}"));
             notes?.Add($"'{input.Column}' {why}. It is not an input.{advice}");
@@ -183,7 +183,7 @@ public static class PreparationStatistics
 
     private static double RoundShare(double share) => Math.Round(share, 2);
 
-    internal static Fault EventFault(string column) => new(FaultNumber.OneClassOnly,
+    internal static Fault EventFault(string column) => new(AnalysisFaults.OneClassOnly,
         $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",
         "job.target.event",
         "Write a condition in the query, for example: "
@@ -193,7 +193,7 @@ public static class PreparationStatistics
     private static TargetPlan TargetOf(TargetPlan target, Dictionary<string, ColumnSummary> summaries)
     {
         if (target.Kind == OutcomeKind.Survival && summaries[target.Time].Known == 0)
-            throw new FaultException(new Fault(FaultNumber.NotANumber,
+            throw new FaultException(new Fault(AnalysisFaults.NotANumber,
                 $"No patient has both a number of at least 0 in '{target.Time}' and a value in '{target.Event}'.",
                 "job.target", "Let the query return the time as a plain number, without a unit such as days. "
                 + "'fedactors data describe' shows the values."));
@@ -203,11 +203,11 @@ public static class PreparationStatistics
         var summary = summaries[target.Column];
         var kind = target.Kind ?? (summary.IsBinary ? OutcomeKind.Binary : OutcomeKind.Real);
         if (kind == OutcomeKind.Class ? summary.Words.Count(one => one.Patients > 0) < 2 : summary.Deviation == 0)
-            throw new FaultException(new Fault(FaultNumber.OneClassOnly,
+            throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 $"The target '{target.Column}' has the same value for all patients.", "job.target",
                 "Check the condition in the query that makes the target."));
         if (kind == OutcomeKind.Binary && !summary.IsBinary)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The target '{target.Column}' has other values than true and false, or 1 and 0.", "job.target",
                 "Write a condition in the query, and declare the column as a boolean."));
         if (kind != OutcomeKind.Real)

@@ -39,7 +39,7 @@ public static class PublishedStatistics
             var points = curve.Times.Select(double[] (time, k) => [time, curve.Survival[k], curve.AtRisk[k]]);
             result = result.Add(new ResultCurve("survival", ["time", "survival", "atRisk"], [.. points]));
             if (result.Plan is { } plan && Preparation.Of(plan.Model).Target.Start is { } start)
-                result = result.Warn(FaultNumber.EntryTimesMissing, "The survival curve ignores the entry times in "
+                result = result.Warn(AnalysisFaults.EntryTimesMissing, "The survival curve ignores the entry times in "
                     + $"'{start}'. If patients enter late, it is too high. A Cox regression uses the entry times.");
         }
         return Caveats.AddTo(result, shown);

@@ -73,7 +73,7 @@ internal sealed class TableOne(
         if (!HasTests)
             return result.Explain("The groups were not tested: that needs two groups, and one row for each patient.");
         if (_sparse.Count > 0)
-            result = result.Warn(FaultNumber.AssumptionDoubtful, "The chi-square test is only approximate for "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
                 + $"'{string.Join("', '", _sparse)}': a cell expects fewer than {LeastExpected} patients.");
         return _tests.Aggregate(result, (soFar, test) => soFar.Add(test))
             .Add(new ResultTable("differences", ["column", "smd"], [.. _differences]))

@@ -76,7 +76,7 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         };
         var binning = RatioSums.Read(tally, Binning).Value;
         if (Math.Abs(binning) > VisibleError)
-            result = result.Warn(FaultNumber.AssumptionDoubtful, "Many predictions are so close that they count as "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
                 + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
         var fewestRows = result.MinimumCount * rows / accuracy.Patients;
         // The first to ask gets its cuts. The ROC curve has the most, so it asks last.

@@ -88,7 +88,7 @@ internal sealed class Calibration
                 slope.Publish(1, "calibrationSlope") with { P = null }],
         };
         if (result.Terms.Any(term => term.StandardError is null))
-            result = result.Warn(FaultNumber.EstimateMissing, "The calibration has no finite fit. The prediction is "
+            result = result.Warn(AnalysisFaults.EstimateMissing, "The calibration has no finite fit. The prediction is "
                 + "the same for all patients, or it tells the outcomes apart perfectly.");
         if (!IsBinary)
             return result.Explain("The calibration intercept is the mean of observed minus predicted. The calibration "

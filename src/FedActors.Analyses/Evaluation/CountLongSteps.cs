@@ -41,7 +41,7 @@ internal sealed class CountLongSteps(RegressionJob regression) : IAnalysis
     {
         if (state.Find<LongSteps>() is not { Share: > HarmlessShare })
             return result;
-        return result.Warn(FaultNumber.AssumptionDoubtful, "The model changes much without some hospital. So the "
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "The model changes much without some hospital. So the "
             + "metrics of leave-one-hospital-out can be far from those of a refit, in either direction.");
     }
 

@@ -33,25 +33,25 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     {
         var plan = planIn(state);
         if (plan.Evaluation.Horizon is { } time && state.Find<Baseline>() is { } baseline && time > baseline.Horizon)
-            result = result.Warn(FaultNumber.ModelDoubtful, baseline.ExplainShorterHorizon(time));
+            result = result.Warn(AnalysisFaults.ModelDoubtful, baseline.ExplainShorterHorizon(time));
         if (FindObstacle(state) is { } obstacle)
-            return result.Warn(FaultNumber.NotEvaluated, $"The hospitals did not test {NameTested(plan)}. {obstacle}");
+            return result.Warn(AnalysisFaults.NotEvaluated, $"The hospitals did not test {NameTested(plan)}. {obstacle}");
         var sums = state.Find<TestSums>()!;
         var usesHeldOut = state.Find<TrainingCohort>()!.HeldOut > 0;
         result = Ask(state).Test.Publish(sums.Histogram, sums.Measures!, result);
         if (result.Metrics is not { } metrics)
-            return result.Warn(FaultNumber.NotEvaluated, "The hospitals' test has no metrics, because fewer than "
+            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals' test has no metrics, because fewer than "
                 + $"{plan.MinimumCount} test patients have one of the outcomes. Hold out more patients, or none.");
         result = result with { Evaluation = new TestedPatients(usesHeldOut, sums.Patients) };
         if (!usesHeldOut)
-            result = result.Warn(FaultNumber.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
+            result = result.Warn(AnalysisFaults.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
         result = ScoreCheck.Warn(result, sums.Contradictions);
         return WarnOfBias(WarnOfOtherOutcomes(result, sums), metrics, sums.Patients);
     }
 
     internal static JobResult WarnOfOtherOutcomes(JobResult result, TestSums sums) => sums.OtherOutcomes == 0
         ? result
-        : result.Warn(FaultNumber.ModelDoubtful, "The outcomes that the program sent are not the values of the target, "
+        : result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the program sent are not the values of the target, "
             + $"at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
 
     /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
@@ -89,7 +89,7 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10) + blur)
             return result;
         var remedy = blur > 0 ? "Train more rounds, or raise privacy.clip." : "Train more rounds.";
-        return result.Warn(FaultNumber.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
+        return result.Warn(AnalysisFaults.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
             + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. {remedy}");
     }
 

@@ -32,7 +32,7 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
         var totals = state.Find<OwnMetricTotals>();
         var obstacle = totals?.Failures > 0 ? EvaluateModel.DescribeFailures(totals.Failures) : null;
         if (totals is null || obstacle is not null)
-            return result.Warn(FaultNumber.NotEvaluated, "The hospitals did not compute the job's own metrics for the "
+            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals did not compute the job's own metrics for the "
                 + $"final model. {obstacle ?? EvaluateModel.FindObstacle(plan, state)}");
         var fewest = FederatedEvaluation.FindFewestPatients(plan);
         foreach (var sums in FederatedEvaluation.ReadOwn(plan, totals.Counts))
@@ -47,19 +47,19 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
     {
         var name = sums.Metric.Name;
         if (sums.Estimate(fewest) is not { } own)
-            return result.Warn(FaultNumber.NotEvaluated, $"The result has no '{name}', because the program sent it for "
+            return result.Warn(AnalysisFaults.NotEvaluated, $"The result has no '{name}', because the program sent it for "
                 + $"fewer than {fewest} held-out patients. Send it under this name, or hold out more patients.");
         var undefined = sums.Tested - sums.Patients;
         if (undefined > 0)
-            result = result.Warn(FaultNumber.MetricIncomplete,
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The program gave no '{name}' for some held-out patients. The mean leaves them out.");
         if (undefined > 0 && undefined < result.MinimumCount)
             own = own with { Patients = double.NaN };
         if (own.FindInterval() is null)
-            result = result.Warn(FaultNumber.MetricIncomplete, $"'{name}' has no interval, because the program sent "
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"'{name}' has no interval, because the program sent "
                 + "one mean for a hospital. Send one value for each held-out patient.");
         if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
-            result = result.Warn(FaultNumber.MetricIncomplete, $"The range of '{name}' is so wide that its values were "
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
         var metrics = result.Metrics ?? new TestedMetrics { N = sums.Tested };
         return result with

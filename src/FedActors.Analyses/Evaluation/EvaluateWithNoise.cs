@@ -29,7 +29,7 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
     public JobResult Finish(State state, JobResult result)
     {
         if (!job.Evaluation.Metrics.IsEmpty)
-            result = result.Warn(FaultNumber.NotEvaluated,
+            result = result.Warn(AnalysisFaults.NotEvaluated,
                 "The job has noise, so the metrics of the hospitals' program stay at each hospital.");
         if (state.Find<NoisyRisks>() is not { } found)
             return result.Explain("The training got the whole privacy budget. So the hospitals neither counted their "
@@ -50,9 +50,9 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
         if (HasBothOutcomes(heldOut))
             return Publish(heldOut, noise, result) with { Evaluation = new(HeldOut: true, Count(heldOut)) };
         if (!HasBothOutcomes(used))
-            return result.Warn(FaultNumber.NotEvaluated, "The noise is too large for a test of the final model. "
+            return result.Warn(AnalysisFaults.NotEvaluated, "The noise is too large for a test of the final model. "
                 + "Raise privacy.evaluation-share, or include more patients.");
-        result = result.Warn(FaultNumber.MetricsTooGood,
+        result = result.Warn(AnalysisFaults.MetricsTooGood,
             $"Too few patients are held out for this noise. {EvaluateModel.TestedOnTraining}");
         return Publish(used, noise, result) with { Evaluation = new(HeldOut: false, Count(used)) };
 

@@ -45,17 +45,17 @@ internal sealed class FilledValues
     {
         const string Drop = "To leave such rows out, give the input missing = drop.";
         if (Find(NoLogarithmAt) is [_, ..] logarithms)
-            result = result.Warn(FaultNumber.ValuesFilledIn, $"Values of 0 or less in {Name(logarithms)} have no "
+            result = result.Warn(EvaluationFaults.ValuesFilledIn, $"Values of 0 or less in {Name(logarithms)} have no "
                 + "logarithm, so they count as missing. Add a constant in the query, or remove the transform.");
         var gaps = Find(GapAt);
         if (gaps.FindAll(input => input.Kind != ColumnKind.Category) is [_, ..] numbers)
         {
             var filled = $"Missing values of {Name(numbers)} were replaced by {_fill}";
-            result = result.Warn(FaultNumber.ValuesFilledIn, $"{filled}. This can bias coefficients. {Drop}")
+            result = result.Warn(EvaluationFaults.ValuesFilledIn, $"{filled}. This can bias coefficients. {Drop}")
                 .Explain($"{filled} (single imputation).");
         }
         foreach (var input in gaps.Where(input => input is { Kind: ColumnKind.Category, MarksMissing: false }))
-            result = result.Warn(FaultNumber.ValuesFilledIn,
+            result = result.Warn(EvaluationFaults.ValuesFilledIn,
                 $"Missing values of '{input.Column}' count as the reference '{input.Values[0]}'. {Drop}");
         if (gaps.FindAll(input => input.MarksMissing) is [_, ..] marked)
             result = result.Explain($"Further inputs mark the missing values of {Name(marked)}.");

@@ -32,7 +32,7 @@ public static class ModelEvaluation
             throw new ArgumentException("There are no cases to evaluate a model on.", nameof(rows));
         if (!TensorPrimitives.IsFiniteAll(rows.Answers.Span))
             throw new FaultException(
-                ExitCode.Failed, Divergence.Fault("The model's answers are not finite: training has diverged."));
+                Divergence.Fault("The model's answers are not finite: training has diverged."));
         return rows.Truth.Kind switch
         {
             OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Labels => EstimateRisks(rows, threshold),

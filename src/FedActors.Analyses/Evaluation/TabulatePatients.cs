@@ -46,7 +46,7 @@ public sealed class TabulatePatients(JobPlan job, Func<State, JobPlan> planIn) :
         var reasons = patients.LeftOut.Select(one => one.Reason).Except(["where"]).ToList();
         if (reasons.Count > 0)
             result = result.Warn(
-                FaultNumber.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
+                AnalysisFaults.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
         if (planIn(state).Model.Outcome == OutcomeKind.Binary)
             result = result.AddToModel("threshold", cohort.Threshold);
         if (small.IsSmall(cohort.Used))

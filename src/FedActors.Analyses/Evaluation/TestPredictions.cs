@@ -31,13 +31,13 @@ internal sealed class TestPredictions(JobPlan job, Func<State, TestedModel?> mod
     public JobResult Finish(State state, JobResult result)
     {
         if (state.Find<TestSums>() is not { } sums)
-            return result.Warn(FaultNumber.NotEvaluated, "The model was not tested, because it has no finite fit.");
+            return result.Warn(AnalysisFaults.NotEvaluated, "The model was not tested, because it has no finite fit.");
         if (sums.Failures > 0)
-            return result.Warn(FaultNumber.NotEvaluated,
+            return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The model was not tested. Hospitals that could not apply it: {sums.Failures}. {failure}");
         result = modelIn(state)!.Test.Publish(sums.Histogram, sums.Measures!, result);
         if (result.Metrics is null)
-            return result.Warn(FaultNumber.NotEvaluated,
+            return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The test has no metrics, because fewer than {job.MinimumCount} patients have one of the outcomes.");
         result = result with { Evaluation = new TestedPatients(HeldOut: true, sums.Patients) };
         return EvaluateModel.WarnOfOtherOutcomes(ScoreCheck.Warn(result, sums.Contradictions), sums);

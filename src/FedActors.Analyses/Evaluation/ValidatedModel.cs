@@ -24,7 +24,7 @@ internal sealed class ValidatedModel : IValidated
         if (keys.Has("target") && !keys.ReadText("target").Equals(Target.Name, StringComparison.OrdinalIgnoreCase))
             keys.Forbid("target", $"the model predicts '{Target.Name}'");
         if (job.ListMetrics().IsEmpty)
-            throw keys.Refuse(FaultNumber.MissingKey, "evaluation.metrics", "The model has no target.",
+            throw keys.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
                 "Declare the metrics that its program sends, as in the job that trained it.");
         foreach (var input in _preparation.Inputs)
             RequireSameMeaning(input);
@@ -68,7 +68,7 @@ internal sealed class ValidatedModel : IValidated
     {
         var inputs = _preparation.Inputs.Where(input => input.Kind == ColumnKind.Category);
         foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Values).Any()))
-            result = result.Warn(FaultNumber.InputsChanged, $"The model does not know all values of '{input.Column}'. "
+            result = result.Warn(AnalysisFaults.InputsChanged, $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
         return result.Explain($"We tested a finished model ({NameKind()}, SHA-256 {_job.NameStart()}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "

@@ -19,7 +19,7 @@ internal sealed class ValidatedScore : IValidated
     {
         _job = job;
         if (!keys.Has("prediction"))
-            throw keys.Refuse(FaultNumber.MissingKey, "prediction", "Nothing says what to validate.",
+            throw keys.Refuse(InputFaults.MissingKey, "prediction", "Nothing says what to validate.",
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
         if (keys.Has(Score.ColumnsKey))
             RequireSameMeaning(keys, new DataDictionary(job.Dictionary));
@@ -28,7 +28,7 @@ internal sealed class ValidatedScore : IValidated
         if (_prediction.Kind == ValueKind.Category)
             keys.Forbid("prediction", $"'{_prediction.Name}' is a category, and no risk or number");
         if (_target is { Kind: ValueKind.Category, Levels.Length: not 2 })
-            throw keys.Refuse(FaultNumber.ValueNotAllowed, "target", $"'{_target.Name}' has not two values.",
+            throw keys.Refuse(AnalysisFaults.ValueNotAllowed, "target", $"'{_target.Name}' has not two values.",
                 $"Say which value is predicted: target = \"{_target.Name} == 'VALUE'\".");
     }
 
@@ -86,7 +86,7 @@ internal sealed class ValidatedScore : IValidated
 
     private static ColumnMeaning[] ReadMeanings(AnalysisSettings keys)
     {
-        var damaged = keys.Refuse(FaultNumber.NoModelToStartFrom, "model.from",
+        var damaged = keys.Refuse(JobFaults.NoModelToStartFrom, "model.from",
             "The description of the model is damaged.", "Name the folder of a result.");
         try
         {

@@ -77,7 +77,7 @@ internal sealed class ValidationJob
         if (risks.Length > MostDecisions
             || !Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk))
             throw keys.Refuse(
-                FaultNumber.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
+                InputFaults.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
                 $"List up to {MostDecisions} numbers between 0 and 1, with up to three decimals.");
         return risks;
     }

@@ -110,7 +110,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         var model = Read(() => JsonNode.Parse(File.ReadAllBytes(file))!, file);
         if ($"{ModelHash.Of(model.Model, model.Weights.As(model.Model.Layout).ParametersHash)}" == model.Sha256)
             return model;
-        throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
+        throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
             "The model's inputs, target or weights have changed since its job ended: they do not have its modelSha256.",
             file, "Export the job's result again."));
     }
@@ -124,7 +124,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         json["job"] = result.Job;
         json["modelSha256"] = result.ModelSha256;
         // A warning about the test of a model says nothing about its predictions.
-        string[] aboutTests = [FaultNumber.MetricsTooGood.Code(), FaultNumber.NotEvaluated.Code()];
+        string[] aboutTests = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
         var model = Read(() => json, file: "", weights);
         var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code) || one.Text == model.Caveat);
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
@@ -169,7 +169,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or FormatException
             or NullReferenceException or InvalidOperationException or ArgumentException)
         {
-            throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom,
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 File.Exists(file) ? "The file is not a model of this version." : "There is no trained model.", file,
                 "Give the folder of a finished run, for example out/breast-tumour. A run of an older version must be "
                     + "repeated."));
@@ -241,7 +241,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         if (Model.Kind == ModelKind.External)
             throw new FaultException(new Fault(
-                FaultNumber.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
+                AnalysisFaults.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
                 "model.json", "Load model.safetensors in that program."));
         // The new patients have no target.
         var preparation = Preparation with { Target = new TargetPlan() };

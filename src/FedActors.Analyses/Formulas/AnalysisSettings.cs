@@ -29,7 +29,7 @@ internal sealed class AnalysisSettings
             return;
         var general = prefix.Length == 0 ? SettingFields.Of(typeof(JobPlan)).Select(field => field.Key) : [];
         var nearest = NearestName.Of(unknown, keys.Concat(general));
-        throw Refuse(FaultNumber.UnknownKey, unknown, $"'{unknown}' is not a key of this analysis.",
+        throw Refuse(InputFaults.UnknownKey, unknown, $"'{unknown}' is not a key of this analysis.",
             nearest is null ? $"Its keys are: {string.Join(", ", keys)}." : $"Did you mean '{nearest}'?");
     }
 
@@ -38,8 +38,8 @@ internal sealed class AnalysisSettings
     public string ReadText(string key) => _values[key] switch
     {
         JsonValue value => (string)value!,
-        null => throw Refuse(FaultNumber.MissingKey, key, $"The key '{key}' is missing.", "See docs/analyses.md."),
-        _ => throw Refuse(FaultNumber.WrongType, key, $"'{key}' is not a text.", "Write one text in quotes."),
+        null => throw Refuse(InputFaults.MissingKey, key, $"The key '{key}' is missing.", "See docs/analyses.md."),
+        _ => throw Refuse(InputFaults.WrongType, key, $"'{key}' is not a text.", "Write one text in quotes."),
     };
 
     /// <summary>One of some words, in upper or lower case.</summary>
@@ -48,10 +48,10 @@ internal sealed class AnalysisSettings
     {
         var accepted = $"Write one of: {string.Join(", ", choices)}.";
         if (!Has(key))
-            return otherwise ?? throw Refuse(FaultNumber.MissingKey, key, $"The key '{key}' is missing.", accepted);
+            return otherwise ?? throw Refuse(InputFaults.MissingKey, key, $"The key '{key}' is missing.", accepted);
         var text = ReadText(key);
         return Array.Find(choices, choice => choice.Equals(text, StringComparison.OrdinalIgnoreCase))
-            ?? throw Refuse(FaultNumber.UnknownName, key, $"'{text}' is not an accepted value.", accepted);
+            ?? throw Refuse(InputFaults.UnknownName, key, $"'{text}' is not an accepted value.", accepted);
     }
 
     /// <summary>False if the key is absent.</summary>
@@ -63,7 +63,7 @@ internal sealed class AnalysisSettings
     {
         null => [],
         JsonArray list when list.All(item => item is JsonValue) => [.. list.Select(item => (string)item!)],
-        _ => throw Refuse(FaultNumber.WrongType, key, $"'{key}' is not a list.", "Write [a, b, c]."),
+        _ => throw Refuse(InputFaults.WrongType, key, $"'{key}' is not a list.", "Write [a, b, c]."),
     };
 
     /// <summary>Null if the key is absent.</summary>
@@ -73,7 +73,7 @@ internal sealed class AnalysisSettings
         null => null,
         JsonObject section => new AnalysisSettings(section, $"{_prefix}{key}.", _dictionary, keys),
         _ => throw Refuse(
-            FaultNumber.WrongType, key, $"'{key}' is not a section.", $"Write {key} {{ {keys[0]} = ... }}."),
+            InputFaults.WrongType, key, $"'{key}' is not a section.", $"Write {key} {{ {keys[0]} = ... }}."),
     };
 
     public Formula ReadFormula(string key) => Formula.Parse(ReadText(key), _prefix + key, _dictionary);
@@ -94,7 +94,7 @@ internal sealed class AnalysisSettings
     public void Forbid(string key, string reason)
     {
         if (Has(key))
-            throw Refuse(FaultNumber.NotAllowedTogether, key, $"'{key}' cannot be used here: {reason}.", "Remove it.");
+            throw Refuse(InputFaults.NotAllowedTogether, key, $"'{key}' cannot be used here: {reason}.", "Remove it.");
     }
 
     public FaultException Refuse(FaultNumber number, string key, string what, string fix) =>

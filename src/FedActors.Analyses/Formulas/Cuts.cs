@@ -12,11 +12,11 @@ internal static class Cuts
     public static Fault? Check(DeclaredColumn column, string number)
     {
         if (ToDecimal($"{column.Step:R}") is not (> 0 and var step))
-            return new Fault(FaultNumber.ExpressionRefused,
+            return new Fault(FormulaFaults.ExpressionRefused,
                 $"The dictionary gives '{column.Name}' no step, so a job cannot cut this column.", "",
                 "Agree on a step with the hospitals, and add it to the dictionary.");
         if (ToDecimal(number) is not { } cut || cut % step != 0)
-            return new Fault(FaultNumber.ExpressionRefused,
+            return new Fault(FormulaFaults.ExpressionRefused,
                 $"{number} is not a multiple of {step}, the step of '{column.Name}'.", "",
                 "Choose a multiple of the step.");
         return null;

@@ -10,7 +10,7 @@ internal sealed record Source(string Text, string Key, string Example)
     /// <summary>FA-1070, with the place in the text.</summary>
     /// <param name="at">From 0.</param>
     public FaultException Refuse(int at, string what, string? fix = null) => new(new Fault(
-        FaultNumber.ExpressionRefused, PeerText.Safe(what), $"job.{Key}, character {at + 1}",
+        FormulaFaults.ExpressionRefused, PeerText.Safe(what), $"job.{Key}, character {at + 1}",
         PeerText.Safe(fix ?? Example)));
 
     /// <inheritdoc cref="Refuse(int, string, string?)"/>

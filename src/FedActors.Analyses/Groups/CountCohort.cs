@@ -58,7 +58,7 @@ internal sealed class CountCohort : IAnalysis
         var counts = new CohortCounts(Selection, [.. sum.Totals]);
         SmallGroupRule.CheckSelected(_job, counts.Selected);
         if (counts.Used < _job.MinimumCount)
-            throw SmallGroupRule.Refuse(new Fault(FaultNumber.GroupTooSmall,
+            throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
                 $"The job can use fewer than {_job.MinimumCount} patients. {ListReasons(counts)}".TrimEnd(), "job",
                 "Select more patients, or leave out a column with many gaps."));
         if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
@@ -93,12 +93,12 @@ internal sealed class CountCohort : IAnalysis
             + "Each hospital sent sums over its patients, and only their totals were used.");
         result = CountGroups.AddFilter(_job, result);
         if (state.Find<RemainingHospitals>() is { } remaining)
-            result = result.Warn(FaultNumber.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
+            result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
                 + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
                 + remaining.Causes);
         if (_job.HasOwnSettings && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
             result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
-        return DescribeLosses(counts).Aggregate(result, (soFar, text) => soFar.Warn(FaultNumber.RowsLeftOut, text));
+        return DescribeLosses(counts).Aggregate(result, (soFar, text) => soFar.Warn(AnalysisFaults.RowsLeftOut, text));
     }
 
     private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
@@ -115,7 +115,7 @@ internal sealed class CountCohort : IAnalysis
         from small in counts.ListSmallGroups(_job.MinimumCount)
         group small.Cell by small.Grouping into cells
         let grouping = cells.Key
-        select new Fault(FaultNumber.GroupTooSmall,
+        select new Fault(AnalysisFaults.GroupTooSmall,
             $"In '{grouping.Name}', fewer than {_job.MinimumCount} patients have "
                 + $"{string.Join(", or ", cells.Select(grouping.Describe))}.",
             $"job.{grouping.Key}",

@@ -41,7 +41,7 @@ public sealed class CountGroups(JobPlan job) : IAnalysis
         var allowed = rule.Apply();
         // For an open model, the next sum says more about the cause.
         if (allowed.Cohort == 0 && job.Model.Kind != ModelKind.None && job.Model.IsDecided)
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital,
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No hospital has a training patient that the job can use.", job.Name,
                 "Check job.where, and whether the patients have a value in the target."));
         return state.With(allowed);
@@ -51,7 +51,7 @@ public sealed class CountGroups(JobPlan job) : IAnalysis
     {
         if (state.Find<AllowedGroups>() is not { } allowed)
             return AddFilter(job, result);
-        var warning = job.Model.Kind == ModelKind.None ? FaultNumber.GroupHidden : FaultNumber.InputsChanged;
+        var warning = job.Model.Kind == ModelKind.None ? AnalysisFaults.GroupHidden : AnalysisFaults.InputsChanged;
         foreach (var note in allowed.Notes)
             result = result.Warn(warning, note);
         return Cohort.Finish(state, result);

@@ -113,7 +113,7 @@ internal sealed class Selection
     ];
 
     public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
-        new ValueRule(isWrong, new Fault(FaultNumber.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
+        new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
 
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
     public void Count(Grouping grouping)
@@ -122,7 +122,7 @@ internal sealed class Selection
             return;
         _groupings.Add(grouping);
         if (_groupings.Sum(one => one.Cells) > MostCells)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
+            throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
                 $"The formula divides the patients into more than {MostCells} groups.", $"job.{grouping.Key}",
                 "Use fewer interactions, or categories with fewer values."));
     }

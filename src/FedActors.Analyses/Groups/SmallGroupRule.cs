@@ -96,14 +96,14 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         if (what.Length > LongestList)
             what = $"{what[..LongestList]}... Further groups are small too.";
         var fault = Describe(PeerText.Safe(what), Join(", ", group => group.Where), Join(" ", group => group.Fix));
-        return new FaultException(ExitCode.Refused, fault);
+        return new FaultException(fault);
 
         string Join(string separator, Func<Fault, string> part) =>
             string.Join(separator, groups.Select(part).Distinct());
     }
 
     private static Fault Describe(string what, string where, string fix) =>
-        new(FaultNumber.GroupTooSmall, what, where, fix);
+        new(AnalysisFaults.GroupTooSmall, what, where, fix);
 
     // Returns whether a description must not divide its patients by the outcome.
     private bool CheckOutcomes()

@@ -79,7 +79,7 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
                 + "with random effects (DerSimonian and Laird), which gives tau², I² and Cochran's Q.");
     }
 
-    private static JobResult WarnOfWithholding(JobResult result) => result.Warn(FaultNumber.EstimateMissing,
+    private static JobResult WarnOfWithholding(JobResult result) => result.Warn(AnalysisFaults.EstimateMissing,
         "The result has no figures of single hospitals, because at least one hospital must withhold its own. Such a "
         + $"hospital has fewer than {result.MinimumCount} patients in a group or in a cell of outcome by term, too few "
         + "patients, or no finite estimate of a term. The main model includes all hospitals. Use fewer terms, or join "

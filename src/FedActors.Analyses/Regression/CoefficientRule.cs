@@ -13,7 +13,7 @@ internal static class CoefficientRule
     {
         if (patients >= (double)coefficients * patientsPerCoefficient)
             return;
-        throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.TableTooLarge,
+        throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
             $"The model has {coefficients} coefficients, but the job has fewer than {patientsPerCoefficient} "
             + "patients for each.", where, "Use fewer terms, or select more patients."));
     }

@@ -41,7 +41,7 @@ internal sealed class CoxTests(FitMethod method, Fit fit, Design design, Estimat
         if (!estimates.IsConverged)
             return result;
         if (fit.Final!.Trend!.EventsAtZero > 0)
-            return result.Warn(FaultNumber.EstimateMissing, "Proportional hazards were not tested, because some events "
+            return result.Warn(AnalysisFaults.EstimateMissing, "Proportional hazards were not tested, because some events "
                 + "have the time 0, which has no logarithm. Add 1 to all times, as in Surv(days + 1, died).");
         return AddProportionalHazards(result, fit.Final.Trend);
     }
@@ -59,7 +59,7 @@ internal sealed class CoxTests(FitMethod method, Fit fit, Design design, Estimat
             + "with the logarithm of time (Grambsch and Therneau).");
         if (!(overall.P < Level))
             return result;
-        return result.Warn(FaultNumber.AssumptionDoubtful, "The hazards do not look proportional (p = "
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "The hazards do not look proportional (p = "
             + $"{NumberText.Of(overall.P, 2)}). A hazard ratio is then an average over time. The tests name the terms. "
             + "Consider strata() for such a term.");
 

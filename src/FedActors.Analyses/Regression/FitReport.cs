@@ -64,21 +64,21 @@ internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, 
     private JobResult WarnOfConvergence(JobResult result)
     {
         if (Status == FitStatus.Separated)
-            return result.Warn(FaultNumber.Separation,
+            return result.Warn(RegressionFaults.Separation,
                 $"Separation: no finite estimate exists for {Name(estimates.IsInfinite)}. The outcome of some "
                 + $"patients is predicted perfectly. {remedies.Separation}");
         if (Status == FitStatus.Unfinished)
-            return result.Warn(FaultNumber.NotConverged,
+            return result.Warn(RegressionFaults.NotConverged,
                 $"The fit has not converged in {estimates.Search.Sums} steps, so it has no estimates. "
                 + remedies.Unfinished);
         if (estimates.Converged is null)
-            return result.Warn(FaultNumber.ConvergenceUnknown,
+            return result.Warn(RegressionFaults.ConvergenceUnknown,
                 "Nothing has shown that the training has converged. An unfinished fit can give a large coefficient to "
                 + "an input without any effect, above all with a rare outcome or skewed inputs. Do not publish the "
                 + "coefficients as effects. That needs training.algorithm = newton, without noise.");
         if (estimates.IsConverged)
             return result;
-        return result.Warn(FaultNumber.NotConverged,
+        return result.Warn(RegressionFaults.NotConverged,
             $"The training has not converged: a coefficient lies about {NumberText.Of(estimates.Distance, 2)} "
             + "standard errors from the best fit. To publish coefficients, set training.algorithm = newton.");
     }
@@ -86,13 +86,13 @@ internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, 
     private JobResult WarnOfTerms(JobResult result)
     {
         if (estimates.Search.Aliased.Length > 0)
-            result = result.Warn(FaultNumber.Aliased, ExplainAliased());
+            result = result.Warn(RegressionFaults.Aliased, ExplainAliased());
         if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListRestrained() is [_, ..] restrained)
-            result = result.Warn(FaultNumber.PenaltyDecides,
+            result = result.Warn(RegressionFaults.PenaltyDecides,
                 $"The penalty decides the size of {Name(restrained.Contains)}. Possible causes are separation, few "
                 + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.");
         if (method.Objective.IsWide && !estimates.IsPenalised)
-            result = result.Warn(FaultNumber.TooWideToCheck,
+            result = result.Warn(RegressionFaults.TooWideToCheck,
                 $"The model has more than {Derivatives.MostForHessian} parameters and no penalty. Nothing has checked "
                 + "whether several inputs together repeat another one or predict the outcome perfectly. Use fewer "
                 + "inputs, or set training.l2 above 0.");

@@ -58,11 +58,11 @@ internal sealed class HospitalBalance(double[] totals)
         if (hasStrata)
             result = result.Explain("In the propensity model, each hospital has a fixed intercept of its own.");
         if (hasStrata && totals[OneArmAt] > 0)
-            return result.Warn(FaultNumber.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
+            return result.Warn(RegressionFaults.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");
         if (hasStrata || !(Standardise(WeightedAt) > balanced) || IsChance())
             return result;
-        return result.Warn(FaultNumber.HospitalConfounds, "After weighting, the arms still differ by hospital, so the "
+        return result.Warn(RegressionFaults.HospitalConfounds, "After weighting, the arms still differ by hospital, so the "
             + "hospital may be a confounder. Add strata(hospital) to job.propensity.formula.");
     }
 

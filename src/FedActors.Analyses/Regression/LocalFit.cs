@@ -37,7 +37,6 @@ public static class LocalFit
                 new TrainingScratch());
         if (outcome.HasFailed)
             throw new FaultException(
-                ExitCode.Failed,
                 Divergence.Fault("The training of a model for the comparison diverged: its weights are not finite."));
         System.Numerics.Tensors.TensorPrimitives.Add(parameters, update, parameters);
         return parameters;
@@ -57,9 +56,9 @@ public static class LocalFit
         if (search.Status == FitStatus.Converged)
             return search.Point;
         var (number, what) = search.Status == FitStatus.Separated
-            ? (FaultNumber.Separation, "The inputs separate the outcomes, so no finite fit exists.")
-            : (FaultNumber.NotConverged, $"The fit has not converged in {search.Sums} steps.");
-        throw new FaultException(ExitCode.Failed, new Fault(number, what, "job.training.l2", "Raise job.training.l2."));
+            ? (RegressionFaults.Separation, "The inputs separate the outcomes, so no finite fit exists.")
+            : (RegressionFaults.NotConverged, $"The fit has not converged in {search.Sums} steps.");
+        throw new FaultException(new Fault(number, what, "job.training.l2", "Raise job.training.l2."));
     }
 
     // If all patients have the same label, there is no finite fit, because the bias has no penalty. The model then only

@@ -56,7 +56,7 @@ public sealed class Minimiser(Objective objective, int mostSums)
         if (sums is null)
             throw RefuseScale("large");
         if (sums.Rows == 0)
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital, "No patient is left to train on.",
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.",
                 "job.target", "Check the job's filter, and that the target has values."));
         double[] curvatures = [.. search.Point.Select((_, i) => sums.ReadCurvature(i, i))];
         if (curvatures.Append(sums.Loss).Any(number => number > 0 && number < WideNumbers.SmallestExact))
@@ -153,7 +153,7 @@ public sealed class Minimiser(Objective objective, int mostSums)
         search with { Point = search.Propose(), Status = FitStatus.Converged };
 
     /// <summary>FA-4063.</summary>
-    internal static FaultException RefuseScale(string size) => new(new Fault(FaultNumber.ScaleUnusable,
+    internal static FaultException RefuseScale(string size) => new(new Fault(AnalysisFaults.ScaleUnusable,
         $"After scaling, an input or the target is too {size} for an exact sum.", "job.inputs",
         "Remove centre and scale from the job, so that the hospitals compute them. In a formula, use other units, "
             + "as in I(count / 1e9), and check the offset."));

@@ -70,7 +70,7 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             squares[k] = totals[ColumnsAt + 2 * k + 1] / rows;
         }
         if (!method.IsGaussian && (means[^1] == 0 || method.Family is Family.Binomial && means[^1] == 1))
-            throw new FaultException(new Fault(FaultNumber.OneClassOnly,
+            throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 "No patient has the outcome, or all patients have it.", "job", "Check the outcome and job.where."));
         double[] centres = [.. means[..^1].Select((mean, k) => IsCentred(k) ? mean : 0)];
         double[] scales = [.. centres.Select((centre, k) => ChooseScale(centre, squares[k]))];

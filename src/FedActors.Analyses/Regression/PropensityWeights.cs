@@ -48,7 +48,7 @@ internal sealed class PropensityWeights : IAnalysis
     {
         if (Fitting.Read(before).Search!.Status == FitStatus.Converged)
             return before;
-        throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.Separation,
+        throw new FaultException(new Fault(RegressionFaults.Separation,
             "The propensity model has no finite fit: some kinds of patients always get the same treatment.",
             "job.propensity.formula", "Leave those patients out with job.where, or join rare values of a term."));
     }
@@ -91,10 +91,10 @@ internal sealed class PropensityWeights : IAnalysis
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
         string[] unbalanced = [.. rows.Where(row => Math.Abs(row.Values[^1]) > Balanced).Select(row => row.Labels[0])];
         if (unbalanced.Length > 0)
-            result = result.Warn(FaultNumber.AssumptionDoubtful, "After weighting, the arms still differ by more than "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "After weighting, the arms still differ by more than "
                 + $"{Balanced} standard deviations in {FitReport.Quote(unbalanced)}. Improve the propensity model.");
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
-            result = result.Warn(FaultNumber.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
                 + "its effective size is below a tenth of its rows. Consider estimand = overlap.");
         return hospitals.AddTo(result, Balanced, _model.Formula.HasHospitalStrata);
     }

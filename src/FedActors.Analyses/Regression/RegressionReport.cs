@@ -53,7 +53,7 @@ internal sealed class RegressionReport
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
         var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
         if (_job.Settings.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
-            result = result.Warn(FaultNumber.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', "
+            result = result.Warn(AnalysisFaults.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', "
                 + "but the formula has no such term. Add it to estimate its effect.");
         foreach (var term in Model.Formula.Terms)
             result = result.Add(_estimates.Test(term.Name, Columns.Where(k => _design.Columns[k].Term == term)));
@@ -157,30 +157,30 @@ internal sealed class RegressionReport
     private IEnumerable<(FaultNumber Number, string Text)> ListWarnings(FinalSums final)
     {
         foreach (var term in Model.Formula.Terms.Where(term => !_design.Columns.Any(column => column.Term == term)))
-            yield return (FaultNumber.Aliased,
+            yield return (RegressionFaults.Aliased,
                 $"'{term.Name}' has no coefficient, because all patients have one value.");
         if (_fit.Counts!.IsClustered && Errors != StandardErrors.Cluster)
-            yield return (FaultNumber.AssumptionDoubtful, "Some patients have several rows, but the standard errors "
+            yield return (AnalysisFaults.AssumptionDoubtful, "Some patients have several rows, but the standard errors "
                 + "treat all rows as independent. They are probably too small. Set errors = cluster.");
         if (_method is { Weights: WeightKind.Precision, IsGaussian: false, Errors: StandardErrors.Model })
-            yield return (FaultNumber.AssumptionDoubtful, "The standard errors take each weight for a number of "
+            yield return (AnalysisFaults.AssumptionDoubtful, "The standard errors take each weight for a number of "
                 + "patients, so they depend on the unit of the weights. Set errors = hc0.");
         if (_fit.Counts!.Overlapping > 0 && Model.Survival is { Start: null })
-            yield return (FaultNumber.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
+            yield return (AnalysisFaults.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
         var rareGroups = _job.Cohort.Read(_state).ListSmallGroups(FitReport.EnoughPatients);
         if (Errors != StandardErrors.Model && rareGroups.FirstOrDefault().Grouping is { } rare)
-            yield return (FaultNumber.FewClusters, $"A group of '{rare.Name}' has fewer than "
+            yield return (AnalysisFaults.FewClusters, $"A group of '{rare.Name}' has fewer than "
                 + $"{FitReport.EnoughPatients} patients. Robust errors can then be far too small.");
         if (_method.IsNegativeBinomial && _fit.FirstTheta == 0)
-            yield return (FaultNumber.AssumptionDoubtful, "The counts vary no more than Poisson's, so theta is "
+            yield return (AnalysisFaults.AssumptionDoubtful, "The counts vary no more than Poisson's, so theta is "
                 + "infinite. The result is that of a Poisson regression.");
         if (!_method.IsNegativeBinomial && _method.Family is Family.Poisson && Errors == StandardErrors.Model)
         {
             var unit = _method.Weights == WeightKind.Frequency ? 1 : _fit.Moments!.MeanWeight;
             var dispersion = final.Glm!.Pearson / unit / _estimates.ResidualDf;
             if (dispersion > MostDispersion)
-                yield return (FaultNumber.AssumptionDoubtful, $"The counts vary {NumberText.Of(dispersion, 3)} times "
+                yield return (AnalysisFaults.AssumptionDoubtful, $"The counts vary {NumberText.Of(dispersion, 3)} times "
                     + "as much as Poisson's, so the errors are too small. Set errors = hc0, "
                     + "or family = negative-binomial.");
         }

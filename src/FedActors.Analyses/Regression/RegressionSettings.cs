@@ -72,7 +72,7 @@ internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
             return WeightKind.None;
         }
         if (!keys.Has("weights-are"))
-            throw keys.Refuse(FaultNumber.MissingKey, "weights-are",
+            throw keys.Refuse(InputFaults.MissingKey, "weights-are",
                 "The job does not say what its weights mean, and the standard errors depend on that.",
                 "Write weights-are = frequency if a row stands for several equal observations, sampling if it was "
                 + "drawn with a known probability, or precision if its outcome is measured more or less exactly.");

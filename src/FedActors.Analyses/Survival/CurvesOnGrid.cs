@@ -50,7 +50,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
             result = WarnOfEarlyEnd(survival.NameGroup(group), table, result);
         var bias = tables.Max(table => table.BoundRounding(Small.Minimum));
         if (bias > VisibleBias)
-            result = result.Warn(FaultNumber.AssumptionDoubtful, "Many patients are censored between two times of the "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the "
                 + $"grid. So the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage "
                 + "points. List more times.");
         var estimator = survival.Causes == 1
@@ -65,13 +65,13 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
     private JobResult WarnOfEarlyEnd(string group, LifeTable table, JobResult result)
     {
         var beyond = survival.Times.Where((_, k) => table.CountObserved(k) < Small.Minimum).ToList();
-        return beyond.Count == 0 ? result : result.Warn(FaultNumber.EstimateMissing, $"The curve of {group} has no "
+        return beyond.Count == 0 ? result : result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {group} has no "
             + $"point from time {NumberText.Of(beyond[0])} on. Too few of its patients were observed for so long.");
     }
 
     // With the other curves, the total of the events would reveal those of the hidden curve.
     private JobResult Hide(string name, JobResult result) =>
-        (result with { Patients = result.Patients! with { Events = double.NaN } }).Warn(FaultNumber.GroupHidden,
+        (result with { Patients = result.Patients! with { Events = double.NaN } }).Warn(AnalysisFaults.GroupHidden,
             $"The curve of {name} is hidden, because it has fewer than {Small.Minimum} events.");
 
     private double[] Count(JobPatients patients)

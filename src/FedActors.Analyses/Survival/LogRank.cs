@@ -46,7 +46,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                 (i, j) => totals[2 * Groups + PackedUpper.Locate(Groups, i, j)]);
             result = result.Add(test);
             if (test.Df < patients.Count(count => count > 0) - 1)
-                result = result.Warn(FaultNumber.EstimateMissing, $"The test '{name}' does not compare all groups. "
+                result = result.Warn(AnalysisFaults.EstimateMissing, $"The test '{name}' does not compare all groups. "
                     + "It compares patients within a hospital or stratum, and some groups never meet there.");
             var events = small.HideParts(observed);
             var others = small.HideParts([.. patients.Zip(observed, (all, some) => all - some)]);

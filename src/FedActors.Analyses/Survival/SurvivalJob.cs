@@ -36,7 +36,7 @@ internal sealed class SurvivalJob
             throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
         Times = ReadTimes(keys);
         if (Times.IsEmpty && _grouping.Variables.Length == 0)
-            throw keys.Refuse(FaultNumber.MissingKey, "times", "A curve needs times.", "Write times = [30, 90, 180].");
+            throw keys.Refuse(InputFaults.MissingKey, "times", "A curve needs times.", "Write times = [30, 90, 180].");
         Selection.Need("formula", Outcome);
         Selection.Need("formula", _grouping.Variables.Concat(Formula.Strata).Select(variable => variable.Value));
         Selection.Count(_grouping);
@@ -120,7 +120,7 @@ internal sealed class SurvivalJob
             throw keys.Refuse(objection.Number, "times", objection.What, objection.Fix);
         ImmutableArray<double> times = [.. texts.Select(Cuts.Read)];
         if (times.Length > MostTimes || times[0] < 0 || !times.SequenceEqual(times.Distinct().Order()))
-            throw keys.Refuse(FaultNumber.ValueOutOfRange, "times", "The times do not rise from 0 on, or are too many.",
+            throw keys.Refuse(InputFaults.ValueOutOfRange, "times", "The times do not rise from 0 on, or are too many.",
                 $"List up to {MostTimes} different times, the smallest first.");
         return times;
     }
@@ -128,7 +128,7 @@ internal sealed class SurvivalJob
     private static void RequireSingleRows(CohortCounts counts)
     {
         if (counts.Rows > counts.Used)
-            throw new FaultException(new Fault(FaultNumber.EntryTimesMissing,
+            throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
                 "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",
                 "Select one row of each patient. Or use analysis = regression, family = cox, with Surv(start, stop, "
                     + "event)."));
@@ -142,7 +142,7 @@ internal sealed class SurvivalJob
         if (Times.IsEmpty)
             result = result.Explain("The job names no times, so it has no curves.");
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
-            result = result.Warn(FaultNumber.EstimateMissing, "strata() only affects the test between groups, and this "
+            result = result.Warn(AnalysisFaults.EstimateMissing, "strata() only affects the test between groups, and this "
                 + "job has no groups. For a curve of each value, write the column as a term.");
         return result;
     }

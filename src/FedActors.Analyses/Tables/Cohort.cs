@@ -111,7 +111,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     {
         var roles = new PatientRoles(table, where);
         if (only is null && roles.HospitalColumn is null)
-            throw new FaultException(new Fault(FaultNumber.MissingColumn,
+            throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 "The query has no column 'hospital', which says whose patient each row is.", where,
                 "Name the hospital of each row: SELECT *, ward AS hospital. To try a table without hospitals, "
                 + "deal the rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
@@ -190,7 +190,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         var mayBeEmpty = only is not null && roles.HeldOutColumn is null && holdout.Share is not null;
         var training = records.Where(Stays).OrderBy(one => one.Hospital).ToImmutableArray();
         if (training.IsEmpty)
-            throw new FaultException(new Fault(FaultNumber.EmptyHospital, "No patient is left to train on.", where,
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
                 "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
                     + "false."));
         var others = sets[0, 1] ?? [];
@@ -356,7 +356,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             for (var row = 0; row < table.Rows; row++)
             {
                 if (Math.Abs(column.Number(row)) > Largest)
-                    return new Fault(FaultNumber.NotANumber,
+                    return new Fault(AnalysisFaults.NotANumber,
                         $"'{column.Name}' has a value that is infinite or larger than any measurement"
                             + (roles.HospitalColumn?.Text(row) is { } hospital ? $", at hospital {hospital}." : "."),
                         where, "Correct the value, or treat it as missing: "
@@ -370,7 +370,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     private static HospitalId[] HospitalsOf(Column column, List<string> notes, string where)
     {
         if (!column.Words.All(HospitalId.IsValid))
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"A name in the column hospital has a line break, a tab, or more than {HospitalId.Longest} characters.",
                 where,
                 "Check that the column holds the names of hospitals. Correct the name in the file or the query."));

@@ -98,7 +98,7 @@ public static partial class ColumnChecks
     /// <summary>The fault of the first column with dates; null if there is none.</summary>
     public static Fault? DateFault(IEnumerable<Column> columns, string where) =>
         columns.FirstOrDefault(column => column.HoldsDates) is { } dates
-            ? new Fault(FaultNumber.ValueNotAllowed,
+            ? new Fault(AnalysisFaults.ValueNotAllowed,
                 $"'{dates.Name}' is neither a number nor a word, but a {DateKind(dates)}.",
                 where, $"{DateAdvice(dates)} Or leave the column out.")
             : null;

@@ -20,7 +20,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     public Table Apply(DataDictionary dictionary)
     {
         if (table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The line with the names of the columns is repeated among the patients.", source.Where,
                 "Remove this line from the file."));
         var results = table.Columns.AsParallel().AsOrdered()
@@ -207,7 +207,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
                 .Select(one => $"{one.Value:#,0} at {one.Key}");
             what += $" Records with such a value: {HospitalChecks.Some([.. counts])}.";
         }
-        return new Fault(FaultNumber.DictionaryBroken, what, source.Where,
+        return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,
             $"{remedy} If a value means unknown, make it NULL, or declare it in the dictionary: missing = [CODE].");
     }
 
@@ -218,7 +218,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
             .FirstOrDefault(one => one is not null);
         if (alike is not null)
             what += $" A column's name looks the same, but has {alike.Describe()}.";
-        return new Fault(FaultNumber.DictionaryBroken, what, source.Where,
+        return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,
             "Add the column to the query, or remove its entry from the dictionary.");
     }
 

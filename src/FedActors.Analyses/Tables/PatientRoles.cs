@@ -36,23 +36,23 @@ internal sealed partial class PatientRoles
         for (var row = 0; HeldOutColumn is not null && row < table.Rows; row++)
         {
             if (HeldOutColumn.Number(row) is not (0 or 1))
-                throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                     "The column held_out must be true or false in every row.", where,
                     "Write a condition, for example year >= 2020 AS held_out, or leave the column out."));
         }
         if (PatientColumn?.Words.Take(Glance).Any(Rounded().IsMatch) == true)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The column patient has numbers such as 4.5E+15. "
                 + "A spreadsheet has rounded them, so several people can have the same one.",
                 where, "Export the patients again, with this column as text."));
         if (PatientColumn?.Words.FirstOrDefault(id => id.Length <= 4 && ColumnChecks.IsMissingMark(id)) is { } mark)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The column patient has the value '{mark}'. All records with it would count as one person.", where,
                 $"Fill in the patients, or leave the rows out: WHERE patient <> {Sql.Text(mark)}."));
         for (var row = 0; PatientColumn is not null && row < table.Rows; row++)
         {
             if (PatientColumn.IsMissing(row))
-                throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                     $"Row {row + 1} does not say whose it is: its column patient is empty. "
                     + "The rows of all files count together.", where,
                     "Look for empty lines, and for a line with units below the names of the columns. Fill in the "

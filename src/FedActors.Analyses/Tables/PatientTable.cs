@@ -73,7 +73,7 @@ public sealed class PatientTable
         plan.Features.SequenceEqual(FeatureNames) && plan.Outcome == Outcomes.Kind
             && (plan.Outcome != OutcomeKind.Class || plan.Classes.Length == Outcomes.Classes)
             ? null
-            : new Fault(FaultNumber.HospitalUnfit, "The job has other inputs, or another target, than this table.",
+            : new Fault(AnalysisFaults.HospitalUnfit, "The job has other inputs, or another target, than this table.",
                 "job.inputs", "Let every hospital prepare the same columns.");
 
     public Outcomes Outcomes { get; }

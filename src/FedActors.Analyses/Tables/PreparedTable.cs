@@ -36,19 +36,19 @@ public static class PreparedTable
         {
             if (table.Find(input.Column) is { IsText: true } text && text.NumbersOfWords.All(double.IsNaN)
                 && !text.Words.All(ColumnChecks.IsGapAmongNumbers))
-                return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a number in the job and a word here.",
+                return new Fault(AnalysisFaults.HospitalUnfit, $"'{input.Column}' is a number in the job and a word here.",
                     "job.inputs", "Let the query of every hospital return the same kind of value.");
         }
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
         {
             if (table.Find(input.Column) is { IsText: false }
                 && input.Values.CountBy(Column.NumberOf).Any(same => !double.IsNaN(same.Key) && same.Value > 1))
-                return new Fault(FaultNumber.HospitalUnfit,
+                return new Fault(AnalysisFaults.HospitalUnfit,
                     $"'{input.Column}' is read as numbers here, so two of the job's values would be one.", "job.inputs",
                     $"Read it as text: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
             if (table.Find(input.Column) is { IsText: false }
                 && input.Values.All(value => double.IsNaN(Column.NumberOf(value))))
-                return new Fault(FaultNumber.HospitalUnfit, $"'{input.Column}' is a word in the job and a number here.",
+                return new Fault(AnalysisFaults.HospitalUnfit, $"'{input.Column}' is a word in the job and a number here.",
                     "job.inputs", "Let the query of every hospital return the same kind of value. Words such as F can "
                     + $"be read as false: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
         }
@@ -62,7 +62,7 @@ public static class PreparedTable
             return ColumnChecks.DateFault(columns.Select(name => table.Find(name)!), "job.inputs");
         var nearest = Core.Numerics.NearestName.Of(
             missing, table.Columns.Select(column => column.Name).Except(columns, StringComparer.OrdinalIgnoreCase));
-        return new Fault(FaultNumber.HospitalUnfit,
+        return new Fault(AnalysisFaults.HospitalUnfit,
             $"The job needs a column '{missing}', which the query does not return."
                 + (others is [] ? "" : $" Also missing: {HospitalChecks.Some([.. others.Select(one => $"'{one}'")])}."),
             "job.inputs",
@@ -285,14 +285,14 @@ public static class PreparedTable
     public static Fault TargetFault(OutcomeKind kind, string column, string where) => kind switch
     {
         OutcomeKind.Real =>
-            new Fault(FaultNumber.NotANumber, $"The target '{column}' is not a number in every row.",
+            new Fault(AnalysisFaults.NotANumber, $"The target '{column}' is not a number in every row.",
                 where, "'fedactors data describe' shows the words. To leave their rows out, write: "
                     + $"{Sql.Replacing(column, $"TRY_CAST({Sql.Name(column)} AS DOUBLE)")}. "
                     + "If the words are classes, choose the model softmax."),
-        OutcomeKind.Class => new Fault(FaultNumber.ValueNotAllowed,
+        OutcomeKind.Class => new Fault(AnalysisFaults.ValueNotAllowed,
             $"The target '{column}' has a value that is not one of the job's classes.", where,
             "Let the classes be the declared values of the column."),
-        OutcomeKind.Binary or OutcomeKind.Survival => new Fault(FaultNumber.ValueNotAllowed,
+        OutcomeKind.Binary or OutcomeKind.Survival => new Fault(AnalysisFaults.ValueNotAllowed,
             $"The target '{column}' has other values than true and false, or 1 and 0.", where,
             $"Write a condition in the query: {Sql.Replacing(column, $"{Sql.Name(column)} = VALUE")}."),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),

@@ -41,7 +41,7 @@ public static class DeclaredInputs
             .Select(input => BindInput(input, dictionary.Find(input.Column)!, where));
         var bound = new Preparation([.. inputs], BindTarget(job, wanted.Target, dictionary, $"{file}: job.target"));
         if (bound.Inputs.IsEmpty && job.Model.Kind != ModelKind.None)
-            throw new FaultException(new Fault(FaultNumber.MissingColumn,
+            throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 "No column is left to be an input of the model.", where, "Declare measurements beside the target."));
         if (job.Privacy.Mode != PrivacyMode.Off)
             return new PublicConstants(dictionary, $"{file}: job.dictionary").Complete(job, bound);
@@ -66,7 +66,7 @@ public static class DeclaredInputs
         {
             room -= Measure(declared);
             if (room < 0)
-                throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
+                throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                     "Too many inputs share a pattern with a long unit or many values.", where,
                     "Use fewer inputs, or give these columns their own entries in the dictionary."));
         }
@@ -81,7 +81,7 @@ public static class DeclaredInputs
             return wanted.Inputs;
         var entries = dictionary.Entries.RemoveAll(entry => entry.Type == ColumnType.File);
         if (entries.FirstOrDefault(entry => entry.IsPattern) is { } pattern)
-            throw new FaultException(new Fault(FaultNumber.JobNotForFederation,
+            throw new FaultException(new Fault(JobFaults.JobNotForFederation,
                 $"The job takes all columns, but a hub cannot know which ones '{pattern.Name}' stands for.", where,
                 "List the inputs, or name the dictionary that 'fedactors simulate' writes. It has no patterns."));
         var listed = wanted.Inputs.ToLookup(input => input.Column, StringComparer.OrdinalIgnoreCase);
@@ -94,13 +94,13 @@ public static class DeclaredInputs
     private static InputPlan BindInput(InputPlan input, DeclaredColumn declared, string where)
     {
         if (declared.Type == ColumnType.File)
-            throw new FaultException(new Fault(FaultNumber.InputUnusable,
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"'{declared.Name}' names files, which only a program can read.", where, "Leave the column out."));
         input = input with { Column = declared.Name, Unit = declared.Unit, MissingCodes = declared.Missing };
         if (declared.Type != ColumnType.Category)
             return input with { Kind = ColumnKind.Number, IsBoolean = declared.Type == ColumnType.Boolean };
         if (input is { Kind: ColumnKind.Number, IsOptional: false })
-            throw new FaultException(new Fault(FaultNumber.InputUnusable,
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"'{declared.Name}' is a category, so it has no centre, scale or transform.", where,
                 "Remove these keys, or declare the column as a number."));
         return new InputPlan(declared.Name)
@@ -118,7 +118,7 @@ public static class DeclaredInputs
     {
         var columns = target.Columns.Select(column => dictionary.Find(column)!).ToList();
         if (columns.Find(column => column.Type == ColumnType.File) is { } files)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed, $"The target '{files.Name}' names files.",
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed, $"The target '{files.Name}' names files.",
                 where, "Remove the target. A program gets all files. Declare its metrics in evaluation.metrics."));
         if (target.Kind == OutcomeKind.Labels)
         {
@@ -161,7 +161,7 @@ public static class DeclaredInputs
     private static void RequireBoolean(DeclaredColumn declared, string where)
     {
         if (declared is not ({ Type: ColumnType.Boolean } or { Minimum: 0, Maximum: 1 }))
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The target '{declared.Name}' has other values than true and false, or 1 and 0: "
                     + $"it is a {EnumText.Of(declared.Type)}.",
                 where, "Say in the query what is true, and declare the column as a boolean: "
@@ -171,7 +171,7 @@ public static class DeclaredInputs
     private static void RequireNumber(DeclaredColumn declared, string where)
     {
         if (declared.Type is ColumnType.Category or ColumnType.File)
-            throw new FaultException(new Fault(FaultNumber.NotANumber,
+            throw new FaultException(new Fault(AnalysisFaults.NotANumber,
                 $"The target '{declared.Name}' is not a number, but a {EnumText.Of(declared.Type)}.", where,
                 "Let the query return plain numbers. If the words are classes, choose the model softmax."));
     }
@@ -179,13 +179,13 @@ public static class DeclaredInputs
     private static ImmutableArray<string> ListClasses(TargetPlan target, DeclaredColumn declared, string where)
     {
         if (declared.Type != ColumnType.Category)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The job needs classes, but '{declared.Name}' is a {EnumText.Of(declared.Type)}.", where,
                 "Declare the column as a category."));
         if (target.Classes.IsEmpty)
             return declared.Values;
         if (!target.Classes.ToHashSet().SetEquals(declared.Values))
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The job's classes are not the declared values of '{declared.Name}'.", where,
                 $"Remove the key classes, or list in any order: {string.Join(", ", declared.Values)}."));
         return target.Classes;

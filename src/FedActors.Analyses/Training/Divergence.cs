@@ -19,11 +19,11 @@ public static class Divergence
 
     /// <summary>The fault of a job whose model a program of the hospitals trains.</summary>
     public static Fault OfPrograms { get; } =
-        new(FaultNumber.NotFinite, "The training program failed at all hospitals.",
+        new(JobFaults.NotFinite, "The training program failed at all hospitals.",
             "job.model.trainer",
             "The log of each hospital's node says why. 'fedactors simulate' shows what the program says.");
 
     /// <param name="what">What diverged, with the round if it is known.</param>
     public static Fault Fault(string what) => new(
-        FaultNumber.NotFinite, what, "job.training.learning-rate", Checks);
+        JobFaults.NotFinite, what, "job.training.learning-rate", Checks);
 }

@@ -51,7 +51,7 @@ public sealed record HospitalRound(
     /// <summary>Why a trainer cannot keep a job's promise of privacy; null if it can.</summary>
     public static Fault? Misfit(ITrainer trainer, JobPlan plan) =>
         plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed && trainer is not IClipsPatients
-            ? new Fault(FaultNumber.PrivacyNotTrained,
+            ? new Fault(TrainingFaults.PrivacyNotTrained,
                 "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",
                 "job.privacy.mode", "Set mode = hospital, or choose a trainer that clips patients.")
             : null;

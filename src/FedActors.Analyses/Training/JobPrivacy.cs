@@ -168,7 +168,7 @@ public static class JobPrivacy
         faults.AddRange(PrivacyRange.SamplingRate(privacy.SamplingRate));
         faults.AddRange(PrivacyRange.Clip(privacy.Clip));
         if (privacy.IsDistributed && privacy.MinimumSurvivorShare == 0 && privacy.HonestSharesOf(0) < 1)
-            faults.Add(new Fault(FaultNumber.ModeNeedsOtherSettings,
+            faults.Add(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The job assumes that {privacy.AssumedColluders} of {privacy.MinimumSurvivors} survivors collude. "
                     + "Then no honest hospital adds noise.",
                 "minimum-survivors", $"Set it to {privacy.AssumedColluders + 1} or more."));
@@ -194,30 +194,30 @@ public static class JobPrivacy
     {
         var privacy = plan.Privacy;
         if (privacy.EvaluationShare != 0 && !CanEvaluate(plan))
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "An evaluation with noise needs a table with a target of yes or no, a mode that protects patients, "
                     + "and epsilon instead of noise-multiplier.", "evaluation-share", "Remove evaluation-share.");
         if (plan.Patients > 0 && privacy.Delta is > 0 and < 1 && privacy.Delta > 1.0 / plan.Patients)
-            yield return new Fault(FaultNumber.DeltaOutOfRange,
+            yield return new Fault(PrivacyFaults.DeltaOutOfRange,
                 $"delta = {NumberText.Of(privacy.Delta)} is above 1/{plan.Patients}: "
                     + "this would allow publishing all records of one patient.",
                 "delta", $"Give a delta above 0 and at most {NumberText.Of(1.0 / plan.Patients)}.");
         if (privacy.IsDistributed && !plan.SecureAggregation.Enabled)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "Shared noise does not protect plain sums: the hub would see updates with only one share of the noise.",
                 "mode", "Set job.secure-aggregation.enabled = on, or mode = patient-local.");
         if (privacy.Mode == PrivacyMode.PatientDistributed && !plan.Model.IsProgram
             && plan.Training.LocalSteps != 1)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"Shared noise is proven for one gradient sum a round, not for {plan.Training.LocalSteps} local steps.",
                 "mode", "Set job.training.local-steps = 1, or mode = patient-local.");
         if (privacy.IsDistributed && privacy.SurvivorsOf(cohort) <= cohort && privacy.HonestSharesOf(cohort) < 1)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The job assumes that {privacy.AssumedColluders} of {privacy.SurvivorsOf(cohort)} survivors collude. "
                     + "Then no honest hospital adds noise.",
                 "assumed-colluders", $"Set it to {privacy.SurvivorsOf(cohort) - 1} or fewer.");
         if (privacy.IsDistributed && privacy.MinimumSurvivors > cohort)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The noise is shared by at least {privacy.MinimumSurvivors} survivors, "
                     + $"but a round invites only {cohort} hospitals.",
                 "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
@@ -226,7 +226,7 @@ public static class JobPrivacy
     private static IEnumerable<Fault> CheckSum(JobPlan plan)
     {
         if (plan.Privacy.Mode == PrivacyMode.Hospital)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The node itself must clip each patient in a sum of counts.", "mode",
                 "Set mode = patient-distributed.");
     }
@@ -236,36 +236,36 @@ public static class JobPrivacy
     {
         var (layout, training) = (plan.Model.Layout, plan.Training);
         if (plan.Privacy.Mode != PrivacyMode.Hospital && plan.Model.IsProgram)
-            yield return new Fault(FaultNumber.PrivacyNotTrained,
+            yield return new Fault(TrainingFaults.PrivacyNotTrained,
                 "The node cannot limit what one patient adds to the result of a program. So its noise cannot protect "
                     + "single patients.",
                 "mode", "Set mode = hospital or off, or train a model of FedActors. See docs/trainers.md.");
         if (plan.Privacy.Mode != PrivacyMode.Hospital && !ModelTraits.Of(plan.Model.Kind).IsAdditive)
-            yield return new Fault(FaultNumber.PrivacyNotTrained,
+            yield return new Fault(TrainingFaults.PrivacyNotTrained,
                 $"The loss of {plan.Model.Kind} is not a sum over patients, so the contribution of one patient cannot "
                     + "be clipped.",
                 "mode", "Train a model such as logistic-regression, or set mode = hospital or off.");
         if (plan.Privacy.Mode != PrivacyMode.Hospital && plan.Model.Kind == ModelKind.Mlp
             && layout.Length > ExactSums.MostDimension)
-            yield return new Fault(FaultNumber.PrivacyNotTrained,
+            yield return new Fault(TrainingFaults.PrivacyNotTrained,
                 $"The mlp has {layout.Length} weights. Clipped gradients can be added in single precision only up to "
                     + $"{ExactSums.MostDimension} weights.",
                 "mode", "Train a smaller network, or set mode = hospital or off.");
         if (plan.Privacy is { PatientId: not null, Mode: PrivacyMode.Hospital })
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "Mode hospital protects whole hospitals and does not tell patients apart.",
                 "patient-id", "Remove patient-id.");
         if (plan.Privacy is { SamplingRate: not 1, Mode: PrivacyMode.Hospital })
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "In mode hospital, all patients train in each round. So a sampling rate would lower the charged "
                     + "epsilon, but protect nobody.",
                 "sampling-rate", "Remove sampling-rate.");
         if (training.Algorithm == Algorithm.Newton)
-            yield return new Fault(FaultNumber.PrivacyNotTrained,
+            yield return new Fault(TrainingFaults.PrivacyNotTrained,
                 "Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "mode", "Set job.training.algorithm = fedavg, or mode = off.");
         if (training.BatchSize is not null)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"Differential privacy does not support batches of a fixed size ({training.BatchSize} patients): it "
                     + "needs Poisson samples.",
                 "sampling-rate",
@@ -279,7 +279,7 @@ public static class JobPrivacy
         try
         {
             if (plan.Privacy.IsDistributed && RingOf(plan, cohort).Overflows(cohort))
-                return [new Fault(FaultNumber.NotAllowedTogether,
+                return [new Fault(InputFaults.NotAllowedTogether,
                     "The ring has no room for the noise of so many hospitals.", "noise-multiplier", More)];
             Terms(plan, cohort);
             return [];
@@ -290,7 +290,7 @@ public static class JobPrivacy
         }
         catch (ArgumentException)
         {
-            return [new Fault(FaultNumber.NotAllowedTogether, "The ring has no room for sums under this noise.",
+            return [new Fault(InputFaults.NotAllowedTogether, "The ring has no room for sums under this noise.",
                 "noise-multiplier", More)];
         }
     }
@@ -355,8 +355,8 @@ public static class JobPrivacy
     }
 
     private static Fault EitherOr(PrivacyPlan privacy) => privacy.Epsilon is null
-        ? new Fault(FaultNumber.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
+        ? new Fault(PrivacyFaults.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
             "epsilon", "Give one of them.")
-        : new Fault(FaultNumber.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
+        : new Fault(PrivacyFaults.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
             "noise-multiplier", "Give one of them: each follows from the other.");
 }

@@ -28,7 +28,7 @@ public static class ModelRules
         var outcomes = ModelTraits.Of(plan.Model.Kind).Outcomes;
         if (!outcomes.Contains(plan.Model.Outcome))
         {
-            yield return new Fault(FaultNumber.OutcomeNotOfModel,
+            yield return new Fault(TrainingFaults.OutcomeNotOfModel,
                 $"{EnumText.Of(plan.Model.Kind)} cannot learn a {EnumText.Of(plan.Model.Outcome)} target, "
                     + $"only {Listed(outcomes)}.",
                 $"{file}: job.model.kind", "Choose another model, or another target.");
@@ -37,7 +37,7 @@ public static class ModelRules
         if (plan.Evaluation.Metric != Metric.Auto && !plan.ListMetrics().Contains(plan.Evaluation.Metric))
             yield return RefuseMetric(plan, $"{file}: job.evaluation.metric");
         if (plan.Evaluation.Horizon is not null && plan.Model.Kind is not (ModelKind.Cox or ModelKind.None))
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"Only cox predicts a risk until a time. The model is {EnumText.Of(plan.Model.Kind)}.",
                 $"{file}: job.evaluation.horizon", "Remove the key, or set model.kind = cox.");
         if (LengthFault(plan, file) is { } tooLong)
@@ -50,7 +50,7 @@ public static class ModelRules
     /// <summary>The fault of a model whose updates are too long; null if they are not. The plan's outcome need not be
     /// known.</summary>
     public static Fault? LengthFault(JobPlan plan, string file) => IsTooLong(plan)
-        ? new Fault(FaultNumber.ValueOutOfRange,
+        ? new Fault(InputFaults.ValueOutOfRange,
             $"An update of this model has more than {LongestUpdate:#,0} numbers.", $"{file}: job.model",
             "Use fewer inputs, or smaller hidden layers.")
         : null;
@@ -63,7 +63,7 @@ public static class ModelRules
         var names = string.Join(", ", plan.ListMetrics().Select(metric => metric.Name));
         var fix = names.Length > 0 ? $"Choose one of: {names}." : "Name a target, or declare it in evaluation.metrics.";
         return new Fault(
-            FaultNumber.MetricNotOfModel, $"{model} has no metric {plan.Evaluation.Metric.Name}.", where, fix);
+            TrainingFaults.MetricNotOfModel, $"{model} has no metric {plan.Evaluation.Metric.Name}.", where, fix);
     }
 
     private static bool IsTooLong(JobPlan plan)

@@ -29,7 +29,7 @@ public static class PlanCheck
         JobPlan plan, IReadOnlyDictionary<HospitalId, int> patients, int updateLength, string file)
     {
         if (plan.Cohort.Minimum > patients.Count)
-            yield return new Fault(FaultNumber.ValueOutOfRange,
+            yield return new Fault(InputFaults.ValueOutOfRange,
                 $"The job needs {plan.Cohort.Minimum} hospitals, but there are only {patients.Count}. A revoked "
                     + "hospital does not count. In a simulation, neither does a hospital without training patients.",
                 $"{file}: job.cohort.minimum", patients.Count < 2
@@ -39,37 +39,37 @@ public static class PlanCheck
                         + "secure-aggregation.enabled = off."
                     : $"Set it to {patients.Count} or fewer.");
         foreach (var hospital in plan.Cohort.Require.Where(hospital => !patients.ContainsKey(hospital)))
-            yield return new Fault(FaultNumber.UnknownHospital,
+            yield return new Fault(JobFaults.UnknownHospital,
                 $"The job requires '{hospital}', which is not among the hospitals.",
                 $"{file}: job.cohort.require", $"Known: {string.Join(", ", patients.Keys.Order())}.");
         if (plan.Evaluation.Selects && !plan.HospitalsEvaluate)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 "To keep the best model or to stop early, a job needs evaluations by the hospitals. "
                     + "They are off in this job.",
                 $"{file}: job.evaluation.{(plan.Evaluation.Keep == KeptModel.Best ? "keep" : "patience")}",
                 "Set evaluation.by-hospitals = on with secure-aggregation on, privacy off and no local layers, "
                     + "or keep = last and patience = off.");
         if (plan.Evaluation.Selects && plan.Cohort.Fraction < 1)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 "To keep the best model or to stop early, a job must test each model on the same patients. "
                     + "This job invites other hospitals to each round.",
                 $"{file}: job.cohort.fraction", "Set it to 1, or set evaluation.keep = last and patience = off.");
         if (plan.Evaluation.Selects && plan.ListMetrics().IsEmpty)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 "To keep the best model or to stop early, a job needs a metric.", $"{file}: job.evaluation.metrics",
                 "Declare a metric that the program sends, or name a target.");
         foreach (var fault in LayerFaults(plan, file).Concat(FindUnusedPatterns(plan.Model, file)))
             yield return fault;
         if (plan.Training.Robust is { } robust && robust.LeastUpdates is var least
             && least > patients.Count)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"With {robust.Faulty} faulty hospitals the rule needs {least} updates, "
                     + $"but there are only {patients.Count} hospitals.",
                 $"{file}: job.training.faulty",
                 "Lower faulty (or selected), or use a rule that needs fewer updates: median or trimmed-mean.");
         var largest = patients.MaxBy(pair => pair.Value);
         if (!plan.IsExactFit && largest.Value > plan.SecureAggregation.WeightCap)
-            yield return new Fault(FaultNumber.ValueOutOfRange,
+            yield return new Fault(InputFaults.ValueOutOfRange,
                 $"{largest.Key} trains on {largest.Value} patients, "
                     + $"above the cap of {plan.SecureAggregation.WeightCap}.",
                 $"{file}: job.secure-aggregation.weight-cap", $"Set it to {largest.Value} or more.");
@@ -79,14 +79,14 @@ public static class PlanCheck
             yield return fault;
         var ringBits = RoundCode.ChooseRingBits(plan, Math.Max(1, patients.Count));
         if (privacy.Length == 0 && !HasRoom(plan, patients.Count, updateLength))
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"A ring of {ringBits} bits has no room for {patients.Count} hospitals "
                     + $"of weight {plan.SecureAggregation.WeightCap} and range {plan.SecureAggregation.Range:R}.",
                 $"{file}: job.secure-aggregation.ring-bits", "Set ring-bits = 64, or a smaller range or weight-cap.");
         else if (plan.HospitalsEvaluate
             && FederatedEvaluation.FractionBits(plan,
                 RoundCode.Choose(plan, round: 1, patients.Count, updateLength)) < 0)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"A ring of {ringBits} bits has no room for the evaluation counts of "
                     + $"{patients.Count} hospitals.",
                 $"{file}: job.evaluation.by-hospitals",
@@ -101,11 +101,11 @@ public static class PlanCheck
         foreach (var name in local.Except(layers))
         {
             var nearest = NearestName.Of(name, layers);
-            yield return new Fault(FaultNumber.UnknownName, $"The model has no layer '{name}'.", where,
+            yield return new Fault(InputFaults.UnknownName, $"The model has no layer '{name}'.", where,
                 (nearest is null ? "" : $"Did you mean '{nearest}'? ") + $"Its layers: {string.Join(", ", layers)}.");
         }
         if (!local.IsEmpty && !layers.Except(local).Any())
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 "Every layer stays at the hospitals: nothing is left to train together.",
                 where, "Take at least one layer out of the list.");
     }
@@ -115,7 +115,7 @@ public static class PlanCheck
         from pattern in model.Statistics.Except(ModelPlan.UsualStatistics)
         let parsed = new NamePattern(pattern)
         where !model.Layout.Tensors.Any(tensor => tensor.Matches(parsed))
-        select new Fault(FaultNumber.UnknownName, $"No tensor of the model matches '{pattern}'.",
+        select new Fault(InputFaults.UnknownName, $"No tensor of the model matches '{pattern}'.",
             $"{file}: job.model.statistics", "Write a tensor's whole name. * stands for any text.");
 
     private static bool HasRoom(JobPlan plan, int parties, int updateLength)

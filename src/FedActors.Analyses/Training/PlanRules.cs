@@ -14,7 +14,7 @@ public static class PlanRules
     /// <summary>Why a hospital refuses this plan; null if the plan passes. The answer depends on the plan alone.
     /// </summary>
     public static Fault? FaultOf(JobPlan plan) => Objection(plan) is { } what
-        ? new Fault(FaultNumber.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
+        ? new Fault(AnalysisFaults.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
             "Use the same version of FedActors at the hub and at the hospital. If the error stays, the hub may be "
                 + "dishonest: tell the federation's office.")
         : null;
@@ -31,7 +31,7 @@ public static class PlanRules
             ? $"The list has more than {NamePattern.MostPatterns} entries."
             : NamePattern.FindExcess(patterns);
         if (excess is not null)
-            yield return new Fault(FaultNumber.ValueOutOfRange, excess, "model.statistics",
+            yield return new Fault(InputFaults.ValueOutOfRange, excess, "model.statistics",
                 "Write a few short patterns, such as \"*running_mean\".");
     }
 
@@ -100,18 +100,18 @@ public static class PlanRules
     {
         var (algorithm, layers) = (training.Algorithm, training.LocalLayers);
         if (layers.Distinct().Count() < layers.Length)
-            yield return new Fault(FaultNumber.DuplicateName, "A layer appears twice.",
+            yield return new Fault(InputFaults.DuplicateName, "A layer appears twice.",
                 "training.local-layers", "Name each layer once.");
         if (layers.Length > 0 && algorithm is Algorithm.Newton or Algorithm.Scaffold)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"{EnumText.Of(algorithm)} needs every layer in the sum, so no layer can stay at the hospitals.",
                 "training.local-layers", "Remove local-layers, or use fedavg.");
         if (algorithm == Algorithm.Newton && !ModelTraits.Of(kind).HasHessian)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"newton needs second derivatives, which {EnumText.Of(kind)} does not support.",
                 "training.algorithm", "Use fedavg, or choose another model.");
         if (kind == ModelKind.External && algorithm is Algorithm.Scaffold or Algorithm.FedProx)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"{EnumText.Of(algorithm)} changes the steps of the training. A program takes its steps itself.",
                 "training.algorithm",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
@@ -121,10 +121,10 @@ public static class PlanRules
     {
         var (secure, training) = (plan.SecureAggregation, plan.Training);
         if (training.Algorithm == Algorithm.Newton && secure.RingBits == 32)
-            yield return new Fault(FaultNumber.NotAllowedTogether, "newton needs more precision than 32 bits.",
+            yield return new Fault(InputFaults.NotAllowedTogether, "newton needs more precision than 32 bits.",
                 "secure-aggregation.ring-bits", "Set ring-bits = 64, or remove the key.");
         if (secure.Enabled && plan.Cohort.Minimum < 3)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 $"A secure sum of {plan.Cohort.Minimum} hides nothing: each of two hospitals can subtract its own "
                     + "update and see the other's.",
                 "cohort.minimum", "Set it to 3 or more.");
@@ -137,7 +137,7 @@ public static class PlanRules
                     + "off if all hospitals agree.");
         // The privacy proof needs one update per round that depends only on the round's model.
         if (plan.Privacy.Mode != PrivacyMode.Off && (training.Robust is not null || training.KeepsOwnState))
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 "Differential privacy is not supported for algorithms that keep state at the hospital or compare "
                     + "updates.",
                 "privacy.mode",
@@ -146,7 +146,7 @@ public static class PlanRules
         if (plan.Analysis != JobPlan.Describe)
             yield break;
         if (plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
-            yield return new Fault(FaultNumber.NotAllowedTogether,
+            yield return new Fault(InputFaults.NotAllowedTogether,
                 "Statistics protect patients with noise that the hospitals share.",
                 "privacy.mode", "Set mode = patient-distributed, or off for exact sums.");
     }
@@ -156,13 +156,13 @@ public static class PlanRules
         const string Key = "evaluation.metrics";
         var metrics = plan.Evaluation.Metrics;
         if (!metrics.IsEmpty && !plan.Model.IsProgram)
-            yield return new Fault(FaultNumber.NotAllowedTogether, "Only the hospitals' own program computes metrics.",
+            yield return new Fault(InputFaults.NotAllowedTogether, "Only the hospitals' own program computes metrics.",
                 Key, "Remove them, or set model.kind = external.");
         if (metrics.Length > Metric.MostDeclared || metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length)
-            yield return new Fault(FaultNumber.ValueOutOfRange,
+            yield return new Fault(InputFaults.ValueOutOfRange,
                 $"A job can declare {Metric.MostDeclared} metrics, each of them once.", Key, "Remove some metrics.");
         foreach (var objection in metrics.Select(metric => metric.CheckDeclaration()).OfType<string>())
-            yield return new Fault(FaultNumber.ValueOutOfRange, objection, Key,
+            yield return new Fault(InputFaults.ValueOutOfRange, objection, Key,
                 "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
     }
 
@@ -174,7 +174,7 @@ public static class PlanRules
         var (inputs, target) = Preparation.Of(model);
         return inputs.Select(input => input.Column).Concat(target.Columns).Where(column => column.Length > 0)
             .CountBy(column => column, StringComparer.OrdinalIgnoreCase).Where(column => column.Value > 1)
-            .Select(column => new Fault(FaultNumber.DuplicateName, $"The job uses the column '{column.Key}' twice.",
+            .Select(column => new Fault(InputFaults.DuplicateName, $"The job uses the column '{column.Key}' twice.",
                 "inputs", "Name each input once. The target cannot be an input too."));
     }
 }

@@ -31,7 +31,7 @@ public sealed class PrepareInputs(JobPlan job, Func<State, JobPlan> allowedIn) :
         if (!_isNeeded || state.Sums > 0)
             return null;
         if (job.Privacy.Mode != PrivacyMode.Off)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "The job has noise, but does not say how to scale its inputs.", "job.inputs", "Give public constants."));
         var allowed = allowedIn(state);
         return new SumStep("prepare", allowed, PreparationStatistics.Before(allowed));
@@ -48,7 +48,7 @@ public sealed class PrepareInputs(JobPlan job, Func<State, JobPlan> allowedIn) :
     }
 
     public JobResult Finish(State state, JobResult result) => (state.Find<PreparedInputs>()?.Notes ?? [])
-        .Aggregate(result, (soFar, note) => soFar.Warn(FaultNumber.InputsChanged, note));
+        .Aggregate(result, (soFar, note) => soFar.Warn(AnalysisFaults.InputsChanged, note));
 
     private static JobPlan Complete(JobPlan allowed, PreparedInputs found)
     {

@@ -56,7 +56,7 @@ public sealed record PrivacyForecast(
             shown = shown.Compose(JobPrivacy.Terms(JobPrivacy.PlanEvaluation(plan).ForSum(1)).Whole);
         var epsilon = shown.Spent(plan.Privacy.Delta).Epsilon;
         if (epsilon > JobPrivacy.AddUpCost(plan, terms).Epsilon * (1 + 1e-6) + 1e-4)
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.AccountantDisagreement,
+            throw new FaultException(new Fault(TrainingFaults.AccountantDisagreement,
                 FormattableString.Invariant($"The shown epsilon {epsilon} is above the enforced {terms.Cost.Epsilon}."),
                 "job.privacy", "Report it: the two accountants must not contradict each other."));
         var rounds = plan.Training.Rounds;

@@ -92,13 +92,13 @@ internal sealed class PublicConstants(DataDictionary dictionary, string where)
     {
         var declared = dictionary.Find(input.Column)!;
         if (FindMinimum(declared) is not { } low || FindMaximum(declared) is not { } high)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The job has noise, but the dictionary gives '{input.Column}' no range.", where,
                 "Declare its minimum and maximum. Means over all patients would reveal more than epsilon says."));
         if (input.Transform == Transform.None)
             return (low, high);
         if (high <= 0)
-            throw new FaultException(new Fault(FaultNumber.InputUnusable,
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"'{input.Column}' is never above 0, so it has no logarithm.", where, "Remove its transform."));
         return (Math.Log(low > 0 ? low : SmallestShare * high), Math.Log(high));
     }

@@ -95,7 +95,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             .Concat(PreparationStatistics.Suspicions(preparation, _records!));
 
     /// <summary>The refusal of a job whose program this hospital does not have.</summary>
-    internal static Fault NoProgram(ModelPlan plan) => new(FaultNumber.HospitalUnfit,
+    internal static Fault NoProgram(ModelPlan plan) => new(AnalysisFaults.HospitalUnfit,
         $"This hospital has no trainer '{plan.Trainer}'.", "job.model.trainer",
         "Add it to node.hospital.trainers in the hospital's node file.");
 
@@ -109,12 +109,12 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             return null;
         var preparation = Preparation.Of(plan);
         if (!preparation.IsDecided)
-            return new Fault(FaultNumber.HospitalUnfit, "The job does not say how to prepare its inputs.", "job.inputs",
+            return new Fault(AnalysisFaults.HospitalUnfit, "The job does not say how to prepare its inputs.", "job.inputs",
                 "The hub must decide the inputs before the first round.");
         if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
             return misfit;
         if (IsTooWide(preparation))
-            return new Fault(FaultNumber.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
+            return new Fault(AnalysisFaults.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
                 "job.inputs", "Use fewer inputs, or categories with fewer values.");
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = _records.Usable(preparation, leftOut, onlyLearnable: true);
@@ -129,7 +129,7 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         }
         catch (FaultException e)
         {
-            return e.Faults[0] with { Number = FaultNumber.HospitalUnfit };
+            return e.Faults[0] with { Number = AnalysisFaults.HospitalUnfit };
         }
         (_preparedFor, _preparedWithNoise, _leftOut) = (plan.Meaning, isPrivate, leftOut);
         return null;

@@ -19,7 +19,7 @@ public sealed class TrainedRegression : IAnalysis
     // The sum at the estimates, and the same again if it finds patients with several rows.
     private const int SumsOfCheck = 2;
 
-    private static readonly Fault EntryTimesMissing = new(FaultNumber.EntryTimesMissing,
+    private static readonly Fault EntryTimesMissing = new(AnalysisFaults.EntryTimesMissing,
         "Patients have several rows, but the job names no entry time. So each row counts as at risk from time 0.",
         "job.target.start",
         "If the rows are periods of one follow-up, name the column of their beginning in target.start. If each row "
@@ -173,7 +173,7 @@ public sealed class TrainedRegression : IAnalysis
             return result;
         var rare = final.SmallerSides.Index().Where(side => side.Item is > 0 and < FitReport.EnoughPatients);
         if (rare.Select(side => model.Features[side.Index]).ToArray() is [_, ..] names)
-            result = result.Warn(FaultNumber.FewClusters,
+            result = result.Warn(AnalysisFaults.FewClusters,
                 $"Fewer than {FitReport.EnoughPatients} patients have these inputs, or lack them: "
                 + $"{FitReport.Quote(names)}. Patients have several rows, so the intervals and p-values of these "
                 + "inputs can be far too small. Leave the inputs out.");

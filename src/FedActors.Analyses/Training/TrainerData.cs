@@ -4,7 +4,7 @@ namespace FedActors.Analyses.Training;
 public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
 {
     private static readonly Fault OnlyTrains =
-        new(FaultNumber.HospitalUnfit, "This hospital can only train.", "job.analysis", "Leave the hospital out.");
+        new(AnalysisFaults.HospitalUnfit, "This hospital can only train.", "job.analysis", "Leave the hospital out.");
 
     public ITrainer Trainer => trainer;
 

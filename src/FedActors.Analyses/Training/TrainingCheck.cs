@@ -84,12 +84,12 @@ public static class TrainingCheck
             + "job.secure-aggregation.range and was shortened. "
             + $"Beyond the range: {NameTensors(plan, rounds, areStatistics: false)}.";
         if (plan.Model.IsProgram)
-            return new Fault(FaultNumber.UpdatesShortened, what, "job.secure-aggregation.range",
+            return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
                     + "the program's inputs, or raise job.secure-aggregation.range.");
         if (rounds.Count < FewestRounds || shortened <= rounds.Count / 2)
             return null;
-        return new Fault(FaultNumber.UpdatesShortened, what, "job.training",
+        return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
             $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
     }
 
@@ -98,7 +98,7 @@ public static class TrainingCheck
         var names = NameTensors(plan, rounds, areStatistics: true);
         if (names.Length == 0)
             return null;
-        return new Fault(FaultNumber.StatisticsBeyondRange,
+        return new Fault(TrainingFaults.StatisticsBeyondRange,
             $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}.", "job.model.statistics",
             "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
     }
@@ -110,7 +110,7 @@ public static class TrainingCheck
         var (cap, counted) = (plan.SecureAggregation.WeightCap,
             rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight));
         return cap >= UsualCap && counted > cap && counted < 0.99 * plan.Patients
-            ? new Fault(FaultNumber.WeightCapped,
+            ? new Fault(TrainingFaults.WeightCapped,
                 $"No round counted more than {counted:#,0} of the job's {plan.Patients:#,0} patients. Probably a "
                     + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
                     + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
@@ -126,7 +126,7 @@ public static class TrainingCheck
         var step = rounds.Select(round => MeasureRoundingStep(plan, round)).DefaultIfEmpty().Max();
         if (step <= LongestRoundingStep)
             return null;
-        return new Fault(FaultNumber.UpdatesRounded,
+        return new Fault(TrainingFaults.UpdatesRounded,
             FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
             "job.secure-aggregation.ring-bits",
             "If the training needs smaller steps, as fine-tuning does, set job.secure-aggregation.ring-bits = 64.");
@@ -151,8 +151,8 @@ public static class TrainingCheck
     }
 
     private static Fault DescribeRunaway(JobPlan plan, string what) => plan.Model.IsProgram
-        ? new Fault(FaultNumber.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
-        : new Fault(FaultNumber.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
+        ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
+        : new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
 
     private static double Median(double[] values)
     {

@@ -86,16 +86,16 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
             return result;
         var best = state.Find<ModelSelection>() ?? ModelSelection.None;
         if (best.Incomplete > 0)
-            result = result.Warn(FaultNumber.MetricIncomplete, $"{best.Incomplete} evaluations during the training had "
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"{best.Incomplete} evaluations during the training had "
                 + "fewer patients than another one. They could neither choose the model nor stop the training, so a "
                 + "better model may have been missed. A hospital was absent, or a metric was undefined.");
         if (best is { Round: 0, Worse: 0 })
-            return result.Warn(FaultNumber.NotEvaluated, "The hospitals measured no trained model that they could "
+            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals measured no trained model that they could "
                 + "compare. So the job could neither choose a model nor stop early, and it keeps the last model.");
         if (best is { Round: 0, IsKept: true })
-            result = result.Warn(FaultNumber.ModelDoubtful,
+            result = result.Warn(AnalysisFaults.ModelDoubtful,
                 "No trained model was better than the model that the job started from. The job keeps that model.");
-        return result.Warn(FaultNumber.MetricsTooGood,
+        return result.Warn(AnalysisFaults.MetricsTooGood,
             "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
     }
 
@@ -103,7 +103,7 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
-            throw new FaultException(ExitCode.Failed, plan.Model.Kind == ModelKind.External
+            throw new FaultException(plan.Model.Kind == ModelKind.External
                 ? Divergence.OfPrograms
                 : Divergence.Fault("Training diverged at all hospitals."));
         try
@@ -113,7 +113,7 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         catch (FaultException e) when (plan.Model.IsProgram)
         {
             throw new FaultException(
-                ExitCode.Failed, e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });
+                e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });
         }
     }
 

@@ -53,11 +53,11 @@ internal static class ConsoleCommand
     public static Uri InviteOfficer(NodePlan node, string officer, TimeProvider clock)
     {
         if (node.Hospital is null)
-            throw new FaultException(new Fault(FaultNumber.SettingOfAnotherRole, "A hub serves no pages.", node.File,
+            throw new FaultException(new Fault(HospitalFaults.SettingOfAnotherRole, "A hub serves no pages.", node.File,
                 "Leave --config out. The command then serves the federation's console itself."));
         if (string.IsNullOrWhiteSpace(officer) || officer.Length > PeerText.Longest)
             throw new FaultException(new Fault(
-                FaultNumber.Usage, "--officer is empty or too long.", "command line", "Give your name."));
+                InputFaults.Usage, "--officer is empty or too long.", "command line", "Give your name."));
         try
         {
             var link = IsRunning(node) ? LoginLinks.OfNode(node.Data, clock).Issue(officer.Trim()) : null;
@@ -70,7 +70,7 @@ internal static class ConsoleCommand
         }
 
         FaultException Unavailable(string what, string fix) =>
-            new(ExitCode.NotReady, new Fault(FaultNumber.ConsoleUnavailable, what, node.File, fix));
+            new(new Fault(NodeFaults.ConsoleUnavailable, what, node.File, fix));
     }
 
     private static bool IsRunning(NodePlan node)

@@ -46,7 +46,7 @@ internal sealed class HubLine : IDisposable
             return await work(_hub);
         }
         catch (FaultException e) when (e.ExitCode == ExitCode.CannotConnect
-            || e.Faults[0].Number == FaultNumber.NodeNotLeading)
+            || e.Faults[0].Number == HubFaults.NodeNotLeading)
         {
             // Other requests may still use the old key, so the garbage collector frees it.
             _hub = await _connect(cancel);

@@ -25,7 +25,7 @@ internal static class EvaluationSection
     private static void ReportUnknown(HoconReader reader, string name, IReadOnlyCollection<string> names)
     {
         var hint = NearestName.Of(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
-        reader.Report(FaultNumber.UnknownName, $"'{name}' is not an accepted value.", "metric",
+        reader.Report(InputFaults.UnknownName, $"'{name}' is not an accepted value.", "metric",
             $"{hint}Accepted values: {string.Join(", ", names)}. If the hospitals' program sends this metric, declare "
                 + $"it: metrics {{ {name} {{ minimum = 0, maximum = 1, better = higher }} }}.");
     }

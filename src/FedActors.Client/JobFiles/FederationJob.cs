@@ -56,7 +56,7 @@ public static class FederationJob
     private static IEnumerable<Fault> ExternalFaults(JobPlan plan, string path)
     {
         if (plan.Model.IsProgram && plan.Model.Program.Length == 0)
-            yield return new Fault(FaultNumber.JobNotForFederation,
+            yield return new Fault(JobFaults.JobNotForFederation,
                 "The job does not say which version of the program the hospitals run.", $"{path}: job.model.sha256",
                 "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the "
                 + "SHA-256 of its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
@@ -75,10 +75,10 @@ public static class FederationJob
     private static IEnumerable<Fault> ListMissingKeys(JobPlan plan, string path)
     {
         if (plan.Dataset.Length == 0)
-            yield return new Fault(FaultNumber.JobNotForFederation, "The job names no dataset.", $"{path}: job.dataset",
+            yield return new Fault(JobFaults.JobNotForFederation, "The job names no dataset.", $"{path}: job.dataset",
                 "Write dataset = NAME, with the name that the hospitals use in node.hospital.datasets.");
         if (plan.Dictionary.IsEmpty)
-            yield return new Fault(FaultNumber.JobNotForFederation, "The job has no dictionary.",
+            yield return new Fault(JobFaults.JobNotForFederation, "The job has no dictionary.",
                 $"{path}: job.dictionary",
                 "Write dictionary = FILE. 'fedactors datasets show NAME --write FILE' fetches "
                     + "the hospitals' dictionary.");

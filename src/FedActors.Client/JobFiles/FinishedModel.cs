@@ -116,5 +116,5 @@ public sealed class FinishedModel
         or OverflowException or InvalidOperationException or ArgumentException;
 
     private static FaultException Refuse(HoconReader model, string what, string fix) =>
-        new(new Fault(FaultNumber.NoModelToStartFrom, what, $"{model.File}: {model.PathOf(Key)}", fix));
+        new(new Fault(JobFaults.NoModelToStartFrom, what, $"{model.File}: {model.PathOf(Key)}", fix));
 }

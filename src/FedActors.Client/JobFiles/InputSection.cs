@@ -27,10 +27,10 @@ internal static class InputSection
         var input = SettingReader.Read<InputPlan>(reader) with { Column = column };
         var isNumber = input.Centre is not null || input.Scale is not null || input.Transform != Transform.None;
         foreach (var key in reader.Keys.Intersect(["unit", "minimum", "maximum", "values"]).Where(reader.Has))
-            reader.Report(FaultNumber.UnknownKey, $"'{key}' belongs in the dictionary, not in a job.", key,
+            reader.Report(InputFaults.UnknownKey, $"'{key}' belongs in the dictionary, not in a job.", key,
                 "Declare it in the file that job.dictionary names. To select patients, write job.where.");
         if (input.Scale == 0)
-            reader.Report(FaultNumber.ValueOutOfRange, "A scale of 0 divides by zero.",
+            reader.Report(InputFaults.ValueOutOfRange, "A scale of 0 divides by zero.",
                 "scale", "Write the column's standard deviation, or auto.");
         reader.Done();
         return input with
@@ -50,7 +50,7 @@ internal static class InputSection
         if (kind == ModelKind.None && job.Has("by"))
         {
             if (job.Has("target"))
-                job.Report(FaultNumber.NotAllowedTogether, "A description takes either by or target.",
+                job.Report(InputFaults.NotAllowedTogether, "A description takes either by or target.",
                     "by", "Remove one of them.");
             return new TargetPlan { Column = ColumnOf(job, "by") };
         }
@@ -62,7 +62,7 @@ internal static class InputSection
         if (!job.HasSection("target"))
         {
             if (kind == ModelKind.Cox && job.Has("target"))
-                job.Report(FaultNumber.WrongType, "A survival model needs a time and an event.",
+                job.Report(InputFaults.WrongType, "A survival model needs a time and an event.",
                     "target", "Write target { time = days, event = died }.");
             return target with { Column = ColumnOf(job, "target") };
         }

@@ -40,9 +40,9 @@ public sealed class JobFile
     public static JobFile Open(string path, IEnumerable<KeyValuePair<string, string>> overrides)
     {
         if (!File.Exists(path))
-            throw new FaultException(new Fault(FaultNumber.JobFileMissing, $"There is no file '{path}'.",
+            throw new FaultException(new Fault(ClientFaults.JobFileMissing, $"There is no file '{path}'.",
                 path, "Give the path of a job file, for example samples/breast-tumour/job.conf."));
-        return Of(HoconStructure.ReadFile(path, FaultNumber.JobFileMissing, "Check that this user may read the file."),
+        return Of(HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, "Check that this user may read the file."),
             path, overrides);
     }
 
@@ -52,7 +52,7 @@ public sealed class JobFile
     {
         var own = Parse(text, path);
         if (own.HasPath("node"))
-            throw new FaultException(new Fault(FaultNumber.UnknownKey, "This is a node file, not a job file.",
+            throw new FaultException(new Fault(InputFaults.UnknownKey, "This is a node file, not a job file.",
                 $"{path}: node",
                 "Run a node file with 'fedactors-node --config'. A job file has only one section: job { ... }."));
         Config? set = null;
@@ -259,7 +259,7 @@ public sealed class JobFile
         var name = plan.Name;
         CheckName(job, name);
         if (plan.StartFrom is { } earlier && (earlier == name || !HospitalId.IsPlain(earlier)))
-            job.Report(FaultNumber.ValueOutOfRange, $"'{earlier}' is not the name of another job.",
+            job.Report(InputFaults.ValueOutOfRange, $"'{earlier}' is not the name of another job.",
                 "start-from", "Give the name of the earlier job whose model is the starting point.");
         // If a model can learn several outcomes, the target's column decides the default metric later.
         if (ModelTraits.Of(plan.Model.Kind).Outcomes.Length == 1)
@@ -325,7 +325,7 @@ public sealed class JobFile
         if (faults.Count > 0)
             return;
         foreach (var (key, reason, alternative) in IdleSettings.List(plan).Where(idle => IsMistake(idle.Key)))
-            job.Report(FaultNumber.NotAllowedTogether, $"{key} has no effect, because {reason}.",
+            job.Report(InputFaults.NotAllowedTogether, $"{key} has no effect, because {reason}.",
                 key, $"Remove it, or {alternative}.");
     }
 
@@ -345,7 +345,7 @@ public sealed class JobFile
         if (!job.Has(DictionaryFile.Key))
             return [];
         if (!MayOpenFiles && !job.HasSection(DictionaryFile.Key))
-            throw new FaultException(new Fault(FaultNumber.JobNotForFederation,
+            throw new FaultException(new Fault(JobFaults.JobNotForFederation,
                 "The job names the file of its dictionary, but a hub reads no files of a job.",
                 $"{Path}: job.dictionary",
                 "Send the job with 'fedactors job submit', or copy the section dictionary { ... } into the job."));
@@ -363,7 +363,7 @@ public sealed class JobFile
     private static void CheckName(HoconReader job, string name)
     {
         if (name.Length > 0 && !HospitalId.IsPlain(name))
-            job.Report(FaultNumber.ValueOutOfRange, $"'{name}' is not a valid job name.",
+            job.Report(InputFaults.ValueOutOfRange, $"'{name}' is not a valid job name.",
                 "name", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
     }
 
@@ -400,7 +400,7 @@ public sealed class JobFile
             plan = plan with { Hidden = [16] };
         if (reader.Keys.Contains(FinishedModel.Key) && reader.Has(FinishedModel.Key))
             reader.Report(
-                FaultNumber.NotAllowedTogether, "Only a validation reads a finished model.", FinishedModel.Key,
+                InputFaults.NotAllowedTogether, "Only a validation reads a finished model.", FinishedModel.Key,
                 "Set analysis = validate. To train a model further, write start-from.");
         if (kind == ModelKind.External)
             plan = plan with { Settings = ProgramSettingsSection.Read(reader.Section("settings")) };
@@ -418,7 +418,7 @@ public sealed class JobFile
     private (ModelPlan Model, Digest? Start) ReadStart(HoconReader reader, ModelPlan plan)
     {
         if (plan.Trainer.Length == 0)
-            reader.Report(FaultNumber.MissingKey, "The key 'trainer' is missing.", "trainer",
+            reader.Report(InputFaults.MissingKey, "The key 'trainer' is missing.", "trainer",
                 "Name the program that trains the model, as the hospitals' nodes do in node.hospital.trainers.");
         var text = reader.Text("start");
         if (Digest.TryParse(text, out var hash) && !plan.Tensors.IsEmpty)
@@ -430,12 +430,12 @@ public sealed class JobFile
             }
             catch (Exception e) when (e is FormatException or OverflowException)
             {
-                reader.Report(FaultNumber.WrongType, "The list does not describe tensors.", "tensors",
+                reader.Report(InputFaults.WrongType, "The list does not describe tensors.", "tensors",
                     "Remove the key, and name the file with the start weights in start.");
             }
         }
         else if (text.Length > 0 && !MayOpenFiles)
-            reader.Report(FaultNumber.JobNotForFederation,
+            reader.Report(JobFaults.JobNotForFederation,
                 "A hub reads no files of a job. It needs the SHA-256 of the start weights, and their tensors.", "start",
                 "Send the job with 'fedactors job submit', which adds both.");
         else if (text.Length > 0)
@@ -478,7 +478,7 @@ public sealed class JobFile
         {
             // The message's other lines quote the file.
             var said = e.Message.Split('\n')[0].TrimEnd('.', ':', ' ', '\r');
-            throw new FaultException(new Fault(FaultNumber.JobFileUnreadable, $"The text is not HOCON: {said}.",
+            throw new FaultException(new Fault(RuntimeFaults.JobFileUnreadable, $"The text is not HOCON: {said}.",
                 source, "Look for a comma after a closing brace. Put each list entry on its own line instead."));
         }
     }

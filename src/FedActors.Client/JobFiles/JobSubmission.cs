@@ -13,7 +13,7 @@ namespace FedActors.Client.JobFiles;
 public sealed record JobSubmission(string Text, GlobalModel? Start)
 {
     /// <exception cref="FaultException">The job file cannot be read.</exception>
-    public static string ReadText(string path) => HoconStructure.ReadFile(path, FaultNumber.JobFileMissing,
+    public static string ReadText(string path) => HoconStructure.ReadFile(path, ClientFaults.JobFileMissing,
         "Give the path of a job file, for example samples/breast-tumour/job.conf.");
 
     /// <summary>The same job, with this dataset unless it names another.</summary>

@@ -16,7 +16,7 @@ internal static class ProgramSettingsSection
     {
         if (reader.Keys.Count > ProgramSetting.MostSettings)
         {
-            reader.Report(FaultNumber.ValueOutOfRange, $"There are {reader.Keys.Count} settings.", "",
+            reader.Report(InputFaults.ValueOutOfRange, $"There are {reader.Keys.Count} settings.", "",
                 $"Give at most {ProgramSetting.MostSettings}.");
             return [];
         }
@@ -27,9 +27,9 @@ internal static class ProgramSettingsSection
     {
         var setting = new ProgramSetting(key, reader.Text(key, ""));
         if (!setting.HasValidKey)
-            reader.Report(FaultNumber.ValueOutOfRange, "The key is not a short name.", key, $"A key {NameRule}");
+            reader.Report(InputFaults.ValueOutOfRange, "The key is not a short name.", key, $"A key {NameRule}");
         else if (!setting.HasValidValue && !reader.IsFaulty(key))
-            reader.Report(FaultNumber.WrongType, "The value is not a number, a boolean or a short name.", key,
+            reader.Report(InputFaults.WrongType, "The value is not a number, a boolean or a short name.", key,
                 $"Write for example 0.005, 16, true or adam. A name {NameRule}");
         return setting;
     }

@@ -25,8 +25,8 @@ public sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel Mo
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
             var (number, what) = e is FormatException
-                ? (FaultNumber.WrongType, $"The start weights cannot be used. {e.Message}")
-                : (FaultNumber.DataFileMissing, $"The start weights cannot be read: {path}.");
+                ? (InputFaults.WrongType, $"The start weights cannot be used. {e.Message}")
+                : (InputFaults.DataFileMissing, $"The start weights cannot be read: {path}.");
             throw new FaultException(new Fault(number, what, path,
                 "Run the training program once on its own, for example 'python3 train.py'. "
                 + "It writes start.safetensors."));

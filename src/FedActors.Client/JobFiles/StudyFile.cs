@@ -18,7 +18,7 @@ public static class StudyFile
     /// <exception cref="FaultException">A file has faults. The exception holds all faults of that file.</exception>
     public static StudyPlan Read(string path, Func<TrainerProgram, Digest> versionOf)
     {
-        var text = HoconStructure.ReadFile(path, FaultNumber.JobFileMissing,
+        var text = HoconStructure.ReadFile(path, ClientFaults.JobFileMissing,
             "Give the path of a study file. hocon/study.conf shows every key.");
         var config = JobFile.Parse(text, path);
         var faults = new List<Fault>();
@@ -59,7 +59,7 @@ public static class StudyFile
     {
         var items = study.Texts(key);
         if (items.Count == 0 && !study.IsFaulty(key))
-            study.Report(FaultNumber.MissingKey, $"The study lists no {key}.", key, $"Write {key} = [a, b, c].");
+            study.Report(InputFaults.MissingKey, $"The study lists no {key}.", key, $"Write {key} = [a, b, c].");
         return [.. items.Distinct()];
     }
 
@@ -73,7 +73,7 @@ public static class StudyFile
             text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day);
         if (!isDay && !study.IsFaulty(key))
             study.Report(
-                FaultNumber.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
+                InputFaults.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
         return day;
     }
 

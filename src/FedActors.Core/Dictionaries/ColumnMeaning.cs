@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -30,7 +31,7 @@ public sealed record ColumnMeaning(string Name, string Type, string Unit, Immuta
     }
 
     private static FaultException Refuse(DeclaredColumn declared, string trained) => new(new Fault(
-        FaultNumber.DeclarationDiffers,
+        JobFaults.DeclarationDiffers,
         PeerText.Safe($"The job gives '{declared.Name}' another meaning than the model, which needs {trained}."),
         "job.model.from", "Declare the column as the model's job did. If needed, convert it in the queries."));
 }

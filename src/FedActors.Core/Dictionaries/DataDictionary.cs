@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
@@ -44,7 +45,7 @@ public sealed class DataDictionary
             return declared;
         var nearest = NearestName.Of(column, Entries.Select(entry => entry.Name));
         var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
-        throw new FaultException(new Fault(FaultNumber.ColumnNotDeclared,
+        throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
             $"The dictionary declares no column '{PeerText.Safe(column)}'.", where,
             $"{hint}A job reaches only declared columns. Correct the name, or declare the column."));
     }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -62,7 +63,7 @@ public sealed class StepNoise(PrivacyPlan privacy, int dimension, int weightCap)
     public static StepNoise ForSum(JobContext job, int length, double share = 1)
     {
         if (job.Privacy.Mode == PrivacyMode.Hospital)
-            throw new FaultException(new Fault(FaultNumber.ModeNeedsOtherSettings,
+            throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The node itself must clip each patient in a sum of counts.", "job.privacy.mode",
                 "Set mode = patient-distributed."));
 
@@ -154,7 +155,7 @@ public sealed class StepNoise(PrivacyPlan privacy, int dimension, int weightCap)
     {
         List<Fault> faults = [.. privacy.FindFaults(), .. privacy.FindFaults(hospitals)];
         if (privacy.IsDistributed && (SumsPerRound != 1 || RingBits is null))
-            faults.Add(new Fault(FaultNumber.ModeNeedsOtherSettings,
+            faults.Add(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"Shared noise is proven for one gradient sum a round, not for {SumsPerRound} local steps.",
                 "mode", "Set job.training.local-steps = 1, or mode = patient-local."));
 
@@ -168,7 +169,7 @@ public sealed class StepNoise(PrivacyPlan privacy, int dimension, int weightCap)
         try
         {
             if (privacy.IsDistributed && ChooseCode(hospitals).ToRing(MeasureTail(hospitals)).Overflows(hospitals))
-                return [new Fault(FaultNumber.NotAllowedTogether,
+                return [new Fault(InputFaults.NotAllowedTogether,
                     "The ring has no room for the noise of so many hospitals.", "noise-multiplier", Fix)];
             Price(hospitals);
             return [];
@@ -179,7 +180,7 @@ public sealed class StepNoise(PrivacyPlan privacy, int dimension, int weightCap)
         }
         catch (ArgumentException)
         {
-            return [new Fault(FaultNumber.NotAllowedTogether, "The ring has no room for sums under this noise.",
+            return [new Fault(InputFaults.NotAllowedTogether, "The ring has no room for sums under this noise.",
                 "noise-multiplier", Fix)];
         }
     }

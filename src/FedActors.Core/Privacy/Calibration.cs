@@ -5,6 +5,7 @@
 //  Error:    the accountant has checked the answer itself, and it meets the target. Noise that is smaller by a relative
 //            1e-9 (privacy-loss distributions: 1e-6) does not.
 
+using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
@@ -33,7 +34,7 @@ public static class Calibration
         var enough = 1.0;
         while (!Meets(enough))
             if ((enough *= 2) > PrivacyRange.LargestNoiseMultiplier)
-                throw new FaultException(new Fault(FaultNumber.BudgetOutOfReach,
+                throw new FaultException(new Fault(PrivacyFaults.BudgetOutOfReach,
                     $"No noise meets epsilon = {NumberText.Of(epsilon)} at delta = {NumberText.Of(delta)}.",
                     "epsilon", "Raise epsilon or delta, or use fewer steps."));
         var least = PrivacyRange.LeastNoiseMultiplier;

@@ -11,6 +11,7 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
+using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
@@ -58,7 +59,7 @@ public sealed class NoisyGrid
         var variance = sigma * sigma * new Rational(1, shares);
         ShareSigma = noiseMultiplier * L2 / Math.Sqrt(shares);
         if (ShareSigma < LeastShare)
-            throw new FaultException(new Fault(FaultNumber.NoiseShareTooSmall,
+            throw new FaultException(new Fault(PrivacyFaults.NoiseShareTooSmall,
                 FormattableString.Invariant(
                     $"A share of the noise is {ShareSigma:0.##} grid units, but must be at least {LeastShare}."),
                 "noise-multiplier",

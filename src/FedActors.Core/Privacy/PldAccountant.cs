@@ -10,6 +10,7 @@
 //            unless 2^18 points are too few for that.
 
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Privacy;
@@ -42,7 +43,7 @@ public sealed class PldAccountant : IPrivacyAccountant
     {
         PrivacyRange.Require(@event.Faults());
         if (@event is not DpEvent.SampledGaussian gaussian)
-            throw new FaultException(new Fault(FaultNumber.EventNotAccounted,
+            throw new FaultException(new Fault(PrivacyFaults.EventNotAccounted,
                 $"This accountant does not support {@event.GetType().Name}.",
                 "", "Use the accountant rdp-integer."));
         var key = (gaussian.SamplingRate, gaussian.NoiseMultiplier);

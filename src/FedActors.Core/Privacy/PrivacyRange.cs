@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 
@@ -30,42 +31,42 @@ public static class PrivacyRange
 
     /// <summary>The error for <paramref name="epsilon"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> Epsilon(double epsilon) => Check(
-        epsilon is > 0 and <= LargestEpsilon, FaultNumber.EpsilonOutOfRange, "epsilon", epsilon,
+        epsilon is > 0 and <= LargestEpsilon, PrivacyFaults.EpsilonOutOfRange, "epsilon", epsilon,
         $"Choose an epsilon above 0 and at most {Text(LargestEpsilon)}. 1 to 4 gives useful protection.");
 
     /// <summary>The error for <paramref name="delta"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> Delta(double delta) => Check(
-        delta is >= LeastDelta and < 1, FaultNumber.DeltaOutOfRange, "delta", delta,
+        delta is >= LeastDelta and < 1, PrivacyFaults.DeltaOutOfRange, "delta", delta,
         "Choose a delta above 0 and below 1, well below 1 divided by the number of patients, for example 1e-6.");
 
     /// <summary>The error for <paramref name="rate"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> SamplingRate(double rate) => Check(
-        rate is >= LeastSamplingRate and <= 1, FaultNumber.SamplingRateOutOfRange, "sampling-rate", rate,
+        rate is >= LeastSamplingRate and <= 1, PrivacyFaults.SamplingRateOutOfRange, "sampling-rate", rate,
         $"Give the share of the patients that each step uses, from {Text(LeastSamplingRate)} to 1.");
 
     /// <summary>The error for <paramref name="noise"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> NoiseMultiplier(double noise) => Check(
-        noise is >= LeastNoiseMultiplier and <= LargestNoiseMultiplier, FaultNumber.NoiseMultiplierOutOfRange,
+        noise is >= LeastNoiseMultiplier and <= LargestNoiseMultiplier, PrivacyFaults.NoiseMultiplierOutOfRange,
         "noise-multiplier", noise,
         $"Give the standard deviation of the noise divided by the clipping norm, from {Text(LeastNoiseMultiplier)} "
             + $"to {Text(LargestNoiseMultiplier)}.");
 
     /// <summary>The error for <paramref name="steps"/>, or nothing if it is in range.</summary>
     public static IEnumerable<Fault> Steps(double steps) => Check(
-        steps is >= 1 and <= MostSteps && steps == Math.Floor(steps), FaultNumber.StepsOutOfRange, "steps", steps,
+        steps is >= 1 and <= MostSteps && steps == Math.Floor(steps), PrivacyFaults.StepsOutOfRange, "steps", steps,
         $"Give a whole number of steps from 1 to {Text(MostSteps)}.");
 
     /// <summary>The error for <paramref name="clip"/>, the largest norm of one patient's gradient, or
     /// nothing.</summary>
     public static IEnumerable<Fault> Clip(double clip) => Check(
-        clip is >= 1e-9 and <= 1e9, FaultNumber.ClipOutOfRange, "clip", clip,
+        clip is >= 1e-9 and <= 1e9, PrivacyFaults.ClipOutOfRange, "clip", clip,
         "Give the largest norm that one patient can add to a step, from 1e-9 to 1e9.");
 
     internal static IEnumerable<Fault> Count(int count, string name) => Check(
-        count >= 1, FaultNumber.ValueOutOfRange, name, count, "Give a whole number of at least 1.");
+        count >= 1, InputFaults.ValueOutOfRange, name, count, "Give a whole number of at least 1.");
 
     internal static IEnumerable<Fault> Norms(double l1, double l2) => Check(
-        l2 > 0 && double.IsFinite(l1) && l1 >= l2, FaultNumber.ValueOutOfRange, "l1", l1,
+        l2 > 0 && double.IsFinite(l1) && l1 >= l2, InputFaults.ValueOutOfRange, "l1", l1,
         $"Give norms above 0. The sum of absolute coordinates must be at least the Euclidean norm {Text(l2)}.");
 
     /// <exception cref="FaultException">At least one number is out of range.</exception>

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -20,7 +21,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>With this job, the patients would lose more privacy than the policy's lifetime limit allows.</summary>
     public sealed record BudgetExhausted(
         string Scope, PrivacyBudget Spent, PrivacyBudget Requested, PrivacyBudget Limit) : PrivacyRefusal(
-            FaultNumber.BudgetExhausted,
+            PrivacyFaults.BudgetExhausted,
             $"The patients of '{Scope}' do not have enough privacy budget for this job. Spent: {Spent}. "
                 + $"Requested: {Requested}. Limit: {Limit}.",
             "Submit a job with a smaller epsilon. Only the hospital's data officer can raise the limit, "
@@ -28,38 +29,38 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
 
     /// <summary>The job has made all its granted releases.</summary>
     public sealed record GrantExhausted(string Job, long Releases) : PrivacyRefusal(
-        FaultNumber.GrantExhausted, $"The job '{Job}' has used all its {Releases} releases.",
+        PrivacyFaults.GrantExhausted, $"The job '{Job}' has used all its {Releases} releases.",
         "Raise job.privacy.spare to allow more failed attempts. This adds a little noise.");
 
     /// <summary>The job has its grants already, and its study pays for it only once.</summary>
     public sealed record JobRepeated(string Job) : PrivacyRefusal(
-        FaultNumber.JobRunsOnce, $"The job '{Job}' has spent its share of the study's budget already.",
+        StudyFaults.JobRunsOnce, $"The job '{Job}' has spent its share of the study's budget already.",
         "A job runs only once. Give it another name.");
 
     /// <summary>The release differs from the one that was granted for this name and plan hash.</summary>
     public sealed record PlanChanged(string Job) : PrivacyRefusal(
-        FaultNumber.PlanChanged, $"The job '{Job}' asks for a release that differs from the approved one.",
+        PrivacyFaults.PlanChanged, $"The job '{Job}' asks for a release that differs from the approved one.",
         "With shared noise, this happens if the number of hospitals changes. Submit the job under another name, with "
             + "start-from. The new job needs a new grant.");
 
     /// <summary>The ledger cannot be written. The hospital releases nothing that it cannot record.</summary>
     public sealed record LedgerUnavailable(string Reason) : PrivacyRefusal(
-        FaultNumber.LedgerUnavailable, $"The ledger cannot be written: {Reason}",
+        StudyFaults.LedgerUnavailable, $"The ledger cannot be written: {Reason}",
         "Check that the disk is available and has free space. Then start the hospital's node again.");
 
     /// <summary>Another process is using the ledger.</summary>
     public sealed record LedgerLocked() : PrivacyRefusal(
-        FaultNumber.LedgerLocked, "Another process is using the ledger.",
+        PrivacyFaults.LedgerLocked, "Another process is using the ledger.",
         "Stop the other process. Only one process can use a ledger.");
 
     /// <summary>The file was changed or cut off.</summary>
     public sealed record LedgerDamaged(long Sequence, string Reason) : PrivacyRefusal(
-        FaultNumber.LedgerDamaged, $"The ledger is damaged at record {Sequence}: {Reason}",
+        PrivacyFaults.LedgerDamaged, $"The ledger is damaged at record {Sequence}: {Reason}",
         "Find the cause. Then run 'fedactors privacy reconcile', which charges the cost of missing records.");
 
     /// <summary>The file has an older or a newer format.</summary>
     public sealed record LedgerOfAnotherVersion(int Version) : PrivacyRefusal(
-        FaultNumber.LedgerOfAnotherVersion,
+        PrivacyFaults.LedgerOfAnotherVersion,
         $"Another version of FedActors wrote this ledger. It has format {Version}, and this program reads only "
             + $"format {LedgerCodec.Version}. The ledger was not changed.",
         "Keep this file: the budget in it stays spent. Use the version that wrote it. Or ask the data officer to "
@@ -68,7 +69,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>A witness has a signed head of this ledger that does not match its records.</summary>
     /// <param name="Own">The head that the hospital shows, or null if it shows none.</param>
     public sealed record LedgerRollback(LedgerHead? Own, LedgerHead Witnessed) : PrivacyRefusal(
-        FaultNumber.LedgerRollback,
+        PrivacyFaults.LedgerRollback,
         (Own is not { } own ? $"The hospital shows no ledger, but it had already signed record {Witnessed.Sequence}."
             : own.Sequence < Witnessed.Sequence
                 ? $"The ledger ends at record {own.Sequence}, but it had already signed record {Witnessed.Sequence}."
@@ -79,25 +80,25 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>The hub has a head that does not match the ledger, and that the hospital's present key has not signed.
     /// </summary>
     public sealed record LedgerDisputed(LedgerHead Claimed) : PrivacyRefusal(
-        FaultNumber.LedgerRollback,
+        PrivacyFaults.LedgerRollback,
         $"The hub knows a head that this ledger lacks: '{Claimed}'. The hospital's present key has not signed it. If "
             + "the hospital has a new key and a restored ledger, give this head to 'privacy reconcile --witness'.",
         "If the ledger was never restored or replaced, the head is false. Tell the hub's operator.");
 
     /// <summary>The ledger file was changed by another program.</summary>
     public sealed record LedgerReplaced() : PrivacyRefusal(
-        FaultNumber.LedgerReplaced,
+        PrivacyFaults.LedgerReplaced,
         "Another program changed, replaced or removed the ledger while this node was using it.",
         "Stop that program. Restore the newest undamaged copy of the ledger. Then start the hospital's node again.");
 
     /// <summary>The ledger file in the policy does not exist.</summary>
     public sealed record LedgerMissing() : PrivacyRefusal(
-        FaultNumber.LedgerMissing, "The ledger file does not exist.",
+        PrivacyFaults.LedgerMissing, "The ledger file does not exist.",
         "For new patients, run 'fedactors privacy create'. If the ledger was lost, restore a backup and reconcile it.");
 
     /// <summary>The ledger belongs to other patients.</summary>
     public sealed record LedgerOfAnotherScope(string Asked, string Found) : PrivacyRefusal(
-        FaultNumber.LedgerOfAnotherScope, $"The ledger belongs to '{Found}', not to '{Asked}'.",
+        PrivacyFaults.LedgerOfAnotherScope, $"The ledger belongs to '{Found}', not to '{Asked}'.",
         "If these are the same patients, put the former scope back into the policy. Only other patients get another "
             + "ledger.");
 
@@ -111,7 +112,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
 
     /// <summary>The job trains by gradient steps without noise, and the policy does not allow that by name.</summary>
     public sealed record TrainingNeedsNoise() : PrivacyRefusal(
-        FaultNumber.TrainingNeedsNoise,
+        PrivacyFaults.TrainingNeedsNoise,
         "The policy refuses training by gradient steps without noise, because such a model can contain patients' rows.",
         "Add noise (job.privacy.mode), or use the exact fit of a regression. Only the hospital's data officer can set "
             + "training-without-noise = allow.");
@@ -121,7 +122,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <param name="Own">The column that identifies a patient in the hospital's data. Null if each row is a
     /// patient.</param>
     public sealed record UnitMismatch(string Asked, string? Own) : PrivacyRefusal(
-        FaultNumber.UnitMismatch,
+        PrivacyFaults.UnitMismatch,
         $"The job identifies patients by '{Asked}'. In this hospital's data, "
             + (Own is null ? "each row is a patient." : $"patients are identified by '{Own}'."),
         "Let the hospital's query return a column with this name, or remove job.privacy.patient-id.");
@@ -132,11 +133,11 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
 
     /// <summary>The job adds no noise, and this hospital has no policy that allows it.</summary>
     public sealed record NoiseMissing() : PrivacyRefusal(
-        FaultNumber.ModeNotAllowed, "This hospital does not take part in jobs without noise.",
+        PrivacyFaults.ModeNotAllowed, "This hospital does not take part in jobs without noise.",
         "Use a job with noise (job.privacy.mode), or ask the hospital to change node.hospital.without-noise.");
 
     /// <summary>The job uses differential privacy, but this hospital has no policy or ledger for it.</summary>
     public sealed record PolicyMissing() : PrivacyRefusal(
-        FaultNumber.PolicyMissing, "The job needs a privacy policy and a ledger, but this hospital has none.",
+        PrivacyFaults.PolicyMissing, "The job needs a privacy policy and a ledger, but this hospital has none.",
         "Give the hospital a policy file and a ledger.");
 }

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -35,7 +36,7 @@ public sealed record PrivacyTerms
         var whole = release with { Steps = release.Steps * releases };
         var epsilon = RdpAccountant.Integer.Compose(whole).Spent(delta).Epsilon;
         if (!double.IsFinite(epsilon))
-            throw new FaultException(new Fault(FaultNumber.BudgetOutOfReach, "This job has no bound on epsilon.",
+            throw new FaultException(new Fault(PrivacyFaults.BudgetOutOfReach, "This job has no bound on epsilon.",
                 "epsilon", "Use more noise."));
         return new PrivacyTerms(release, releases, new PrivacyBudget(epsilon, delta));
     }

@@ -6,6 +6,7 @@
 //            RdpAccountant.md. Between two integers, the bound of the larger one is used.
 //  Error:    within a relative 2^-40, rounded up.
 
+using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 
@@ -34,7 +35,7 @@ internal static class RenyiDivergence
                     AsOneDraw(gaussian, tau, orders, divergence);
                 break;
             default:
-                throw new FaultException(new Fault(FaultNumber.EventNotAccounted,
+                throw new FaultException(new Fault(PrivacyFaults.EventNotAccounted,
                     $"This accountant does not support {@event.GetType().Name}.",
                     "", "Remove the event, or use another accountant."));
         }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
@@ -46,7 +47,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         if (context.HasNoise && context.Privacy.FindFaults().ToList() is [_, ..] faults)
             throw new FaultException(faults.Select(fault => fault with { Where = $"job.privacy.{fault.Where}" }));
         if (!context.AsksForStart())
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.OfferNotSigned,
+            throw new FaultException(new Fault(JobFaults.OfferNotSigned,
                 "The hub has added something that the job does not ask for.", "job", "Tell the federation's office."));
         return context;
     }
@@ -81,7 +82,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     }
 
     private static FaultException Refuse(string key, string what, string fix) =>
-        new(new Fault(FaultNumber.ValueOutOfRange, PeerText.Safe(what), key, fix));
+        new(new Fault(InputFaults.ValueOutOfRange, PeerText.Safe(what), key, fix));
 
     private bool AsksForStart()
     {

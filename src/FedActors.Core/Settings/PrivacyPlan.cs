@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
@@ -112,7 +113,7 @@ public sealed record PrivacyPlan(
         if (survivors <= cohort && HonestSharesOf(cohort) < 1)
             yield return LackHonestHospital(cohort, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
         if (MinimumSurvivors > cohort)
-            yield return new Fault(FaultNumber.ModeNeedsOtherSettings,
+            yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The noise is shared by at least {MinimumSurvivors} survivors, "
                     + $"but a round invites only {cohort} hospitals.",
                 "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
@@ -123,7 +124,7 @@ public sealed record PrivacyPlan(
     {
         if (patients <= 0 || Delta is not (> 0 and < 1) || Delta <= 1.0 / patients)
             return null;
-        return new Fault(FaultNumber.DeltaOutOfRange,
+        return new Fault(PrivacyFaults.DeltaOutOfRange,
             $"delta = {NumberText.Of(Delta)} is above 1/{patients}: "
                 + "this would allow publishing all records of one patient.",
             "delta", $"Give a delta above 0 and at most {NumberText.Of(1.0 / patients)}.");
@@ -132,14 +133,14 @@ public sealed record PrivacyPlan(
     private IEnumerable<Fault> RequireEpsilonOrNoise()
     {
         if (Epsilon is null && NoiseMultiplier is null)
-            yield return new Fault(FaultNumber.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
+            yield return new Fault(PrivacyFaults.NoiseOrEpsilon, "Neither epsilon nor noise-multiplier is given.",
                 "epsilon", "Give one of them.");
         if (Epsilon is not null && NoiseMultiplier is not null)
-            yield return new Fault(FaultNumber.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
+            yield return new Fault(PrivacyFaults.NoiseOrEpsilon, "Both epsilon and noise-multiplier are given.",
                 "noise-multiplier", "Give one of them: each follows from the other.");
     }
 
-    private Fault LackHonestHospital(int cohort, string key, string fix) => new(FaultNumber.ModeNeedsOtherSettings,
+    private Fault LackHonestHospital(int cohort, string key, string fix) => new(PrivacyFaults.ModeNeedsOtherSettings,
         $"The job assumes that {AssumedColluders} of {SurvivorsOf(cohort)} survivors collude. "
             + "Then no honest hospital adds noise.", key, fix);
 }

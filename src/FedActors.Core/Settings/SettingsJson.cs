@@ -36,13 +36,13 @@ public static class SettingsJson
             CheckKeys(document.RootElement, typeof(T), "job");
             var settings = document.Deserialize<T>(Options)!;
             if (SettingRanges.FindExcess(settings) is { } key)
-                throw Refuse(FaultNumber.ValueOutOfRange, $"{key} is out of range.", $"job.{key}");
+                throw Refuse(InputFaults.ValueOutOfRange, $"{key} is out of range.", $"job.{key}");
             return settings;
         }
         catch (JsonException e)
         {
             var place = $"job{e.Path?.TrimStart('$')}";
-            throw Refuse(FaultNumber.WrongType, "This node cannot read the job's settings.", place);
+            throw Refuse(InputFaults.WrongType, "This node cannot read the job's settings.", place);
         }
     }
 
@@ -50,7 +50,7 @@ public static class SettingsJson
     private static void CheckKeys(JsonElement value, Type type, string place)
     {
         if (value.ValueKind == JsonValueKind.Null)
-            throw Refuse(FaultNumber.WrongType, "A setting has no value.", place);
+            throw Refuse(InputFaults.WrongType, "A setting has no value.", place);
 
         var shape = Options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
         if (value.ValueKind == JsonValueKind.Array && shape.ElementType is { } itemType)
@@ -65,7 +65,7 @@ public static class SettingsJson
         {
             var key = $"{place}.{entry.Name}";
             var entryType = shape.ElementType ?? FindType(shape, entry.Name)
-                ?? throw Refuse(FaultNumber.UnknownKey, $"This node does not know the setting '{entry.Name}'.", key);
+                ?? throw Refuse(InputFaults.UnknownKey, $"This node does not know the setting '{entry.Name}'.", key);
             CheckKeys(entry.Value, entryType, key);
         }
     }

@@ -40,7 +40,7 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     public sealed override IAnalysis Create(JobContext job)
     {
         if (job.HasNoise && !AllowsNoise)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"Differential privacy is not supported for the analysis {Name}: no proof covers its sums.",
                 "job.privacy.mode", "Set mode = off. docs/analyses.md says which analyses can have noise."));
         return Create(ReadSettings(job), job);

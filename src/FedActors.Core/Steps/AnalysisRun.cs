@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -175,8 +176,8 @@ public sealed class AnalysisRun
 
     private static int CountNoisySteps(State state) => state.Find<NoisySteps>()?.Begun ?? 0;
 
-    private static FaultException Mismatch(string what) => new(ExitCode.Failed, new Fault(
-        FaultNumber.SecaggPlanMismatch, what, "", "Use the same version of FedActors at the hub and the hospitals."));
+    private static FaultException Mismatch(string what) => new(new Fault(
+        SumFaults.SecaggPlanMismatch, what, "", "Use the same version of FedActors at the hub and the hospitals."));
 
     // Officers approve the noise in the limits. A step may take its length from earlier sums, but nothing else.
     private bool HasPlannedNoise(State state, Step step)
@@ -201,7 +202,7 @@ public sealed class AnalysisRun
     {
         var hasStart = Job.Terms.StartFrom is not null || Job.Terms.Weights is not null;
         if (hasStart && Model is null)
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {Job.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
     }
 
@@ -212,7 +213,7 @@ public sealed class AnalysisRun
         if (Limits.Noise.Any(noise => noise.Share <= 0) || Limits.Noise.Sum(noise => noise.Share) > WholeBudget)
             throw Mismatch("The steps of the analysis together cost more than the job's privacy budget.");
         if (Job.HasNoise && Job.Privacy.EvaluationShare != 0 && Model is null)
-            throw new FaultException(new Fault(FaultNumber.ModeNeedsOtherSettings,
+            throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The job trains no model, so it evaluates none.", "job.privacy.evaluation-share",
                 "Remove evaluation-share."));
     }
@@ -222,7 +223,7 @@ public sealed class AnalysisRun
         if (Job.Cohort.Minimum > hospitals.Length)
             yield return LackHospitals(hospitals.Length);
         foreach (var hospital in Job.Cohort.Require.Except(hospitals))
-            yield return new Fault(FaultNumber.UnknownHospital,
+            yield return new Fault(JobFaults.UnknownHospital,
                 $"The job requires '{hospital}', which is not among the hospitals.", "job.cohort.require",
                 $"Known: {string.Join(", ", hospitals.Order())}.");
 
@@ -250,7 +251,7 @@ public sealed class AnalysisRun
         var fix = hospitals < Thresholds.LeastHospitals
             ? "A secure sum needs 3 hospitals. In a simulation, check the column hospital."
             : $"Set it to {hospitals} or fewer.";
-        return new Fault(FaultNumber.ValueOutOfRange,
+        return new Fault(InputFaults.ValueOutOfRange,
             $"The job needs {Job.Cohort.Minimum} hospitals, but there are only {hospitals}. A revoked hospital does not "
                 + "count. In a simulation, neither does a hospital without training patients.",
             "job.cohort.minimum", fix);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -39,11 +40,11 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
     public State AddTo(State state, JobContext job) =>
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
         Check(Math.Min(job.Cohort.Minimum, UsualMinimum)) is { } tooFew
-            ? throw new FaultException(ExitCode.Refused, tooFew)
+            ? throw new FaultException(tooFew)
             : state.With(this);
 
     /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
-    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(FaultNumber.CohortBelowPolicy,
+    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(PrivacyFaults.CohortBelowPolicy,
         PeerText.Safe($"The job needs patients of at least {minimum} hospitals (minimum-cohort), but only {Hospitals} "
             + $"gave a used patient. Their sums would reveal their own figures. {Causes}"),
         "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");

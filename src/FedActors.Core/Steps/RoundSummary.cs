@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
@@ -62,7 +63,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         // A job that draws a share of the hospitals does not expect all of them.
         if (uninvited.Count == 0 || quorum.Cohort.Fraction < 1)
             return result;
-        return result.Warn(FaultNumber.HospitalsAbsent, "The result has no patient of these hospitals: "
+        return result.Warn(JobFaults.HospitalsAbsent, "The result has no patient of these hospitals: "
             + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
             + "not approved it.");
     }
@@ -88,7 +89,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
 
         var names = NameSome(absent);
         var part = step.Count == 1 ? "" : "rounds of ";
-        return result.Warn(FaultNumber.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
+        return result.Warn(JobFaults.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
             + $"{names}. Those sums lack their patients. To include them, submit the job under another name.");
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -58,13 +59,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
         var plan = study.Plan;
         if (plan.Jobs.CountBy(job => job.Terms.Name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
-            throw new FaultException(new Fault(FaultNumber.DuplicateName,
+            throw new FaultException(new Fault(InputFaults.DuplicateName,
                 $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
                 "Give each job its own name."));
 
         var jobs = ReadEach(study);
         if (!CanPay(plan, [.. jobs.Known.Select(job => job.Cost)]))
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyBudgetSpent,
+            throw new FaultException(new Fault(JobFaults.StudyBudgetSpent,
                 $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
                 "Raise epsilon or delta of the study, or lower those of the jobs."));
         return jobs;
@@ -80,7 +81,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
             {
                 known.Add(ReadJob(study, job, $"study.jobs, job {index + 1}"));
             }
-            catch (FaultException e) when (e.Faults[0].Number is FaultNumber.UnknownAnalysis or FaultNumber.UnknownKey)
+            catch (FaultException e) when (e.Faults[0].Number.IsAnyOf(JobFaults.UnknownAnalysis, InputFaults.UnknownKey))
             {
                 unknown.Add(new UnknownJob(job.Terms.Name, e.Faults[0]));
             }
@@ -118,7 +119,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     }
 
     private static Fault OutOfRange(string key, string fix) =>
-        new(FaultNumber.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
+        new(InputFaults.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
 
     private StudyJob Read(StudyPlan study, CompiledJob compiled, string where)
     {
@@ -147,19 +148,19 @@ public sealed class StudyReader(AnalysisFactory analyses)
         catch (FaultException e)
         {
             var placed = e.Faults.Select(fault => fault with { Where = $"{where}: {fault.Where}" });
-            throw new FaultException(e.ExitCode, placed);
+            throw new FaultException(placed);
         }
         // A stranger wrote the settings. They can cause any exception, and must not stop the node's other jobs.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new FaultException(new Fault(FaultNumber.NotAllowedTogether,
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The job's settings do not fit together: {UnexpectedError.Locate(e)}.", where,
                 "Submit the job with the version of FedActors that this node has."));
         }
     }
 
-    private static FaultException Exceed(string what, string where, string key) => new(ExitCode.Refused, new Fault(
-        FaultNumber.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
+    private static FaultException Exceed(string what, string where, string key) => new(new Fault(
+        JobFaults.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
         "Change the job, or propose a wider study under another name."));
 }
 

@@ -43,7 +43,7 @@ public sealed record TargetDraft(TargetPlan Plan, ModelKind Model, string? Condi
             HospitalChecks.Some([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);
 
         DeclaredColumn Require(string name, string option) => draft.Find(name)
-            ?? throw new FaultException(new Fault(FaultNumber.UnknownColumn,
+            ?? throw new FaultException(new Fault(DataFaults.UnknownColumn,
                 $"The table has no number, category or boolean '{name}'.", option, $"It has: {List(_ => true)}."));
     }
 
@@ -76,5 +76,5 @@ public sealed record TargetDraft(TargetPlan Plan, ModelKind Model, string? Condi
     }
 
     private static FaultException Ask(string question, string fix) =>
-        new(new Fault(FaultNumber.OutcomeNotChosen, question, "data describe --write", fix));
+        new(new Fault(DataFaults.OutcomeNotChosen, question, "data describe --write", fix));
 }

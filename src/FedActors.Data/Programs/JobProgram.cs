@@ -79,7 +79,7 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
     private Fault Refuse(string reason)
     {
         settings.Log($"New jobs cannot use the training program '{Name}': {reason}");
-        return new Fault(FaultNumber.TrainerMissing,
+        return new Fault(AnalysisFaults.TrainerMissing,
             $"This hospital cannot use its settings for the training program '{Name}'.", "node.hospital.trainers",
             "The hospital's log says why.");
     }

@@ -100,7 +100,7 @@ public sealed class PatientFolder
     /// that fault has no count.</summary>
     public Fault? MissingFiles() =>
         Missing.Length == 0 ? null : new Fault(
-            FaultNumber.DataFileMissing, MayQuote ? Gaps : "Some files that the table names do not exist.",
+            InputFaults.DataFileMissing, MayQuote ? Gaps : "Some files that the table names do not exist.",
             _source.Where, "A training program gets the files and folders that columns of the type file name. "
             + "Correct the names, or leave these patients out. A name that two zip archives hold counts as missing.");
 
@@ -301,7 +301,7 @@ public sealed class PatientFolder
     {
         var file = source.MayQuote ? $"The file '{name}'" : "A file";
         if (Path.IsPathRooted(name) || name.Split('/', '\\').Contains(".."))
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"{file} in the table has a name that leaves the folder.", source.Where,
                 "Use names relative to the folder of the data, without '..'."));
     }

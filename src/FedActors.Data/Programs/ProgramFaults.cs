@@ -12,15 +12,15 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
 
     private string LogFile => Path.Combine(folder, ProgramProcess.LogFile);
 
-    public Fault DescribeMissingCommand() => new(FaultNumber.TrainerMissing,
+    public Fault DescribeMissingCommand() => new(AnalysisFaults.TrainerMissing,
         $"{Subject} needs '{program.Command[0]}', which is not installed.",
         program.Where, "Install it, or write its full path into the command.");
 
-    public Fault DescribeMissingGpus(int cards) => new(FaultNumber.TrainerMissing,
+    public Fault DescribeMissingGpus(int cards) => new(AnalysisFaults.TrainerMissing,
         $"{Subject} needs {program.Gpus} GPUs. This machine has {cards}.",
         program.Where, "Lower the number of GPUs, or train on another machine.");
 
-    public Fault DescribeUnusableFolder(Exception cause) => new(FaultNumber.TrainerFolderUnusable,
+    public Fault DescribeUnusableFolder(Exception cause) => new(DataFaults.TrainerFolderUnusable,
         $"The folder of the training program '{program.Name}' cannot be used: {cause.Message}", folder,
         "Check the space on the disk and the rights of the node's user.");
 
@@ -28,9 +28,9 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
     {
         var what = $"The result of the training program '{program.Name}' does not fit.";
         if (mayQuote)
-            return new(FaultNumber.TrainerResultUnfit, $"{what} {cause.Message}", program.Where,
+            return new(DataFaults.TrainerResultUnfit, $"{what} {cause.Message}", program.Where,
                 "Correct the program.");
-        return new(FaultNumber.TrainerResultUnfit,
+        return new(DataFaults.TrainerResultUnfit,
             $"{what} Its weights have other names or shapes than the model, or are not finite, "
                 + "or its predictions or metrics do not fit the job.",
             program.Where, "'fedactors simulate' says what does not fit.");
@@ -41,17 +41,17 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
         var what = $"{Subject} {process.End} before it had a result.";
         if (mayQuote)
             what += $" Its last words: {PeerText.Safe(process.LastLine)}";
-        return new(FaultNumber.TrainerFailed, what, program.Where, $"Read the program's output: {LogFile}.");
+        return new(DataFaults.TrainerFailed, what, program.Where, $"Read the program's output: {LogFile}.");
     }
 
     /// <param name="hasBegun">Whether the program has reported any progress on its task.</param>
     public Fault DescribeStandstill(bool hasBegun)
     {
         if (program.IsAttached && !hasBegun)
-            return new(FaultNumber.TrainerMissing, $"{Subject} did not connect.", program.Where,
+            return new(AnalysisFaults.TrainerMissing, $"{Subject} did not connect.", program.Where,
                 $"Start it with FEDACTORS_TRAINER={folder}, or with the name of this folder on the program's machine.");
         var read = program.IsAttached ? "Read the program's output." : $"Read the program's output: {LogFile}.";
-        return new(FaultNumber.TrainerHangs, $"{Subject} made no progress for {program.Patience.TotalSeconds:0} s.",
+        return new(DataFaults.TrainerHangs, $"{Subject} made no progress for {program.Patience.TotalSeconds:0} s.",
             program.Where, $"{read} If its steps take longer, raise the program's patience.");
     }
 }

@@ -24,7 +24,7 @@ public static class ProgramFiles
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+                throw new FaultException(new Fault(AnalysisFaults.TrainerMissing,
                     $"The training program '{program.Name}' has a file '{name}' that cannot be read.", program.Where,
                     "Check the names of the program's files. They start at the folder of the file that names them."));
             }
@@ -47,7 +47,7 @@ public static class ProgramFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw new FaultException(new Fault(FaultNumber.TrainerMissing,
+            throw new FaultException(new Fault(AnalysisFaults.TrainerMissing,
                 $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}",
                 program.Where, "Give the file start.safetensors that came with the program."));
         }

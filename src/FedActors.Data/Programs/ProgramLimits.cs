@@ -74,7 +74,7 @@ internal static class ProgramLimits
             return Report($"{memory >> 20:#,0} MB of memory", "memory");
         return null;
 
-        Fault Report(string limit, string key) => new(FaultNumber.TrainerOverLimit,
+        Fault Report(string limit, string key) => new(DataFaults.TrainerOverLimit,
             $"The node ended the training program '{program.Name}', because it had more than {limit}.", program.Where,
             $"Let the script use smaller batches or fewer workers, or raise the trainer's setting {key}.");
     }

@@ -39,7 +39,7 @@ internal sealed class ProgramVersions(string trainer)
             RequireInstalled(program, hash, ProgramFiles.DigestOf(program));
         // A node file without files must not let an old copy run that the hospital no longer lists.
         if (!program.Approves(hash) || kept?.Program.Approves(hash) == false)
-            throw new FaultException(new Fault(FaultNumber.TrainerNotApproved,
+            throw new FaultException(new Fault(DataFaults.TrainerNotApproved,
                 $"This hospital has not approved the version of the training program '{program.Name}' that the job "
                     + "needs.", program.Where, $"{AdviseApproval(hash)} {NoRestart}"));
         var version = kept ?? Copy(program, hash);
@@ -69,7 +69,7 @@ internal sealed class ProgramVersions(string trainer)
     private static void RequireInstalled(TrainerProgram program, Digest wanted, Digest installed)
     {
         if (installed != wanted)
-            throw new FaultException(new Fault(FaultNumber.TrainerChanged,
+            throw new FaultException(new Fault(DataFaults.TrainerChanged,
                 $"The job needs the training program '{program.Name}' with the SHA-256 {wanted}. "
                     + $"This hospital has {installed}.", program.Where,
                 "Install the job's version of the files, and add its SHA-256 to the trainer's list sha256 = [...]. "

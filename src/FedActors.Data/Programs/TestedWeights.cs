@@ -34,7 +34,7 @@ internal static class TestedWeights
         if (FindChange(layout.Element, sent, returned) is not { } place)
             return null;
         var tensor = layout.Tensors.Last(one => one.Offset <= place);
-        return new Fault(FaultNumber.TrainerTestsAnotherModel,
+        return new Fault(DataFaults.TrainerTestsAnotherModel,
             $"The training program '{program.Name}' changed '{tensor.Name}' in a task that only tests. So its "
                 + "predictions and metrics may belong to another model than the job's.",
             program.Where,
@@ -51,7 +51,7 @@ internal static class TestedWeights
             && answers.Zip(others).All(pair => Math.Abs(pair.First - pair.Second) <= Slack);
         if (haveSameAnswers && test.Own.Zip(control.Own).All(pair => pair.First.IsNear(pair.Second, Slack)))
             return null;
-        return new Fault(FaultNumber.TrainerTestsAnotherModel,
+        return new Fault(DataFaults.TrainerTestsAnotherModel,
             $"The training program '{program.Name}' tested the same weights twice, with different results. So its "
                 + "predictions and metrics depend on an earlier task, on the training outcomes, or on chance.",
             program.Where,

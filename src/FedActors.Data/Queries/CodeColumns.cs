@@ -84,7 +84,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
                 """) is true)
-                throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                     $"'{path}' has the type JSON, for example because it has both numbers and texts. So its texts "
                         + "keep their quotes. Joins, groups and comparisons with it would be wrong.", where,
                     $"For a text, write ({written} ->> '$'). For a number, write TRY_CAST({written} AS DOUBLE)."));
@@ -138,7 +138,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         """) is true;
 
     private FaultException OtherOrder(string name, string why, string convert, string asCodes) => new(new Fault(
-        FaultNumber.ValueNotAllowed,
+        AnalysisFaults.ValueNotAllowed,
         $"The query compares the values of '{name}', as max does. But {why}, and as text 9 is larger than 10.", where,
         $"{convert}, so that words become missing: TRY_CAST(replace({Sql.Name(name)}, ',', '.') AS DOUBLE). "
             + $"If the column holds codes, write: {asCodes}."));
@@ -152,7 +152,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             SELECT true FROM ({string.Join(" UNION ALL ", ids)}) WHERE id IS NOT NULL
             GROUP BY lower(ltrim(trim(id), '0')) HAVING count(DISTINCT side) > 1 AND count(DISTINCT id) = count(*)
             """) is true)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The query joins files by '{name}'. Some values differ only in spaces, in upper and lower case, or in "
                     + "zeros at the front. The join would lose their rows.", where,
                 $"If they mean the same, compare lower(ltrim(trim({Sql.Name(name)}), '0')) on both sides. Otherwise "
@@ -165,7 +165,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         if (Sql.Run(connection,
             $"SELECT true FROM {column.Spellings} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
                 + $"1") is true)
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The query casts {text} to text, but reads it as true and false. Words such as yes or F would change.",
                 where, $"Leave out the cast, or give the type: read_csv('FILE', types = {{{text}: 'VARCHAR'}})."));
     }
@@ -185,7 +185,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
             """) is not true)
             return;
         var name = columns.First(IsNumber).Name;
-        throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+        throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             $"The query uses '{name}' as a code, but reads it as a number. Codes such as 250.0 and 250.00, or 007 and "
                 + "7, would become one.", where,
             $"Give the type for each file with these codes: read_csv('FILE', types = {{{Sql.Text(name)}: 'VARCHAR'}}). "

@@ -55,7 +55,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
     private void Refuse(IEnumerable<CsvMismatch?> findings)
     {
         if (findings.FirstOrDefault(found => found is not null) is { } first)
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, first.What, source.Where, first.Fix));
+            throw new FaultException(new Fault(DataFaults.QueryFailed, first.What, source.Where, first.Fix));
     }
 
     private CsvMismatch? CheckEncoding(CsvFile file)
@@ -144,7 +144,7 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
                 continue;
             // Without a header, the first line is a patient.
             var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+            throw new FaultException(new Fault(DataFaults.QueryFailed,
                 isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
                         + "so it is not a whole patient."
                     : line.Subtotal.Length > 0 ? $"{name} has lines with subtotals among the patients."

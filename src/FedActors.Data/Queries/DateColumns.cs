@@ -99,7 +99,7 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
     private Fault Refuse(string column, string files, string call, string value)
     {
         var calls = ListFormats(value).Select(format => $"{call} {Sql.Text(format)})");
-        return new Fault(FaultNumber.QueryFailed,
+        return new Fault(DataFaults.QueryFailed,
             $"The dates of '{column}' in {files} are not ISO dates such as 2024-12-31, and the query declares no "
                 + "format. The database would guess the order of day and month.",
             where, $"Declare the format, where %d is the day and %m the month: {string.Join(", or ", calls)}.");

@@ -68,6 +68,6 @@ internal static class FileTypes
         return ", union_by_name = true";
 
         FaultException Different(string what, string fix) => new(new Fault(
-            FaultNumber.QueryFailed, what, where, $"{fix}: read_parquet('FILES', union_by_name = true)."));
+            DataFaults.QueryFailed, what, where, $"{fix}: read_parquet('FILES', union_by_name = true)."));
     }
 }

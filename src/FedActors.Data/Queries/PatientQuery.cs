@@ -39,7 +39,7 @@ public static partial class PatientQuery
         catch (Exception e) when (limit.IsCancellationRequested && !stop.IsCancellationRequested
             && e is DbException or OperationCanceledException)
         {
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+            throw new FaultException(new Fault(DataFaults.QueryFailed,
                 $"The query took longer than {source.TimeLimit.TotalSeconds:0} s.", source.Where,
                 "Make the query smaller, or raise time-limit beside it."));
         }
@@ -68,7 +68,7 @@ public static partial class PatientQuery
             else if (query.GuessesTypes)
                 table = table.WithTexts(one => !MayMakeText(source.Query, one.Name), one => one.AsGuessedText());
             return table.Columns.IsEmpty || table.Rows == 0
-                ? throw new FaultException(new Fault(FaultNumber.EmptyHospital, "The query returns no row.",
+                ? throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "The query returns no row.",
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
                 : table with { Notes = query.Notes };
         }

@@ -30,7 +30,7 @@ internal static partial class QueryFaults
         var (message, state) = (failure.Message.ReplaceLineEndings("\n").Trim(), failure.SqlState ?? "");
         // The start of an SQLSTATE names the kind of error. 08: the connection failed. 57P: the server ended it.
         if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
-            return new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
+            return new FaultException(new Fault(PeerFaults.DatabaseUnreachable,
                 "The connection to the database with the patients ended during the query.", source.Where,
                 "Check that the server runs, and try again."));
         // A server's message begins with its state, which helps nobody here.
@@ -44,7 +44,7 @@ internal static partial class QueryFaults
         var said = source.MayQuote ? Shown(message)
             : state is "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] ? Hidden(message, source.Query)
             : $"error {state}. The message can quote a patient, so it is not shown here.";
-        return new FaultException(new Fault(FaultNumber.QueryFailed, $"The database refused the query{line}: {said}",
+        return new FaultException(new Fault(DataFaults.QueryFailed, $"The database refused the query{line}: {said}",
             source.Where, FixOf(message, source)));
     }
 

@@ -132,7 +132,7 @@ internal static partial class QueryFiles
             QueryRules.Check(source with { Query = withPaths });
         var tree = Sql.TreeOf(connection, withPaths);
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query has a parameter, such as $1 or ?.",
+            throw new FaultException(new Fault(DataFaults.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
         var uses = tree["statements"] is JsonArray and [{ } select] ? new ColumnUses(select) : null;
         var codes = uses is null ? null : new CodeColumns(connection, uses, isCopied, source.Where);
@@ -254,7 +254,7 @@ internal static partial class QueryFiles
     {
         if (name.Contains("://", StringComparison.Ordinal))
             throw new FaultException(new Fault(
-                FaultNumber.QueryFailed, $"A query has no network, so it cannot read '{name}'.",
+                DataFaults.QueryFailed, $"A query has no network, so it cannot read '{name}'.",
                 source.Where, "Download the file first. Then name it in the query."));
         var found = Find(source, name);
         if (found.IsEmpty)
@@ -262,22 +262,22 @@ internal static partial class QueryFiles
         if (found.FirstOrDefault(file => Path.GetExtension(file).ToLowerInvariant() is ".xlsx" or ".xls" or ".ods")
             is { } workbook)
             throw new FaultException(new Fault(
-                FaultNumber.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
+                DataFaults.QueryFailed, $"{Path.GetFileName(workbook)} is a workbook of a spreadsheet program.",
                 source.Where, "Save its table as CSV, and name that file."));
         if (found.FirstOrDefault(file => Path.GetExtension(file).ToLowerInvariant()
             is ".dta" or ".sav" or ".sas7bdat" or ".xpt" or ".rds" or ".rdata") is { } foreign)
             throw new FaultException(new Fault(
-                FaultNumber.QueryFailed, $"{Path.GetFileName(foreign)} has the format of a statistics program.",
+                DataFaults.QueryFailed, $"{Path.GetFileName(foreign)} has the format of a statistics program.",
                 source.Where, "Export its table as CSV or Parquet, and name that file."));
         if (found.FirstOrDefault(file => new FileInfo(file).Length == 0) is { } empty)
             throw new FaultException(new Fault(
-                FaultNumber.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
+                AnalysisFaults.EmptyHospital, $"The file {Path.GetFileName(empty)} is empty.",
                 source.Where, "Export the file again, or leave it out."));
         foreach (var copy in found.Where(file => NameOfCopy().IsMatch(file)))
         {
             if (NameOfCopy().Replace(copy, "") is var original && found.Contains(original)
                 && DigestOf(copy) == DigestOf(original))
-                throw new FaultException(new Fault(FaultNumber.QueryFailed,
+                throw new FaultException(new Fault(DataFaults.QueryFailed,
                     $"{Path.GetFileName(copy)} is a copy of {Path.GetFileName(original)}, so each of its records would "
                         + "count twice.",
                     source.Where, "Delete the copy."));
@@ -319,7 +319,7 @@ internal static partial class QueryFiles
         var from = source.Story.Source;
         var sums = source.Sha256.Where(one => FileSystemName.MatchesSimpleExpression(name, one.Key))
             .Select(one => $" SHA-256 of {one.Key}: {one.Value}.");
-        return new Fault(from.Length > 0 ? FaultNumber.DataNotGiven : FaultNumber.DataFileMissing,
+        return new Fault(from.Length > 0 ? DataFaults.DataNotGiven : InputFaults.DataFileMissing,
             $"There is no file '{name}' in {string.Join(" or ", source.Folders)}.", source.Where,
             from.Length > 0
                 ? $"Get the file from {from}. Then name its folder: --data DIR.{string.Concat(sums)}"
@@ -358,7 +358,7 @@ internal static partial class QueryFiles
             throw new FaultException(Missing(source, name));
         var actual = DigestOf(found[0]);
         if (actual != expected)
-            throw new FaultException(new Fault(FaultNumber.ChecksumDiffers,
+            throw new FaultException(new Fault(DataFaults.ChecksumDiffers,
                 $"This is not the file that the job was made for: its SHA-256 is {actual}, not {expected}.", found[0],
                 "Get the right file. To use this one, write its SHA-256 under sha256, or leave the key out."));
     }

@@ -48,7 +48,7 @@ internal static class QueryReader
                 }
                 catch (Exception e) when (IsUnreadable(e))
                 {
-                    throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                    throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                         $"The database's driver cannot read '{columns[i].Name}' in row {count + 1:#,0}.", source.Where,
                         e is DecoderFallbackException ? QueryFaults.ServerEncoding
                             : "Look for an impossible value, such as an infinite date or a word among numbers. Or let "
@@ -87,7 +87,7 @@ internal static class QueryReader
     private static void CheckSize(Reader[] columns, int rows, PatientSource source)
     {
         if ((long)rows * BytesOfRow + columns.Sum(column => column.Bytes) > source.MemoryMegabytes * 1_000_000L)
-            throw new FaultException(new Fault(FaultNumber.QueryFailed,
+            throw new FaultException(new Fault(DataFaults.QueryFailed,
                 $"The query returns more than {rows:#,0} rows. They need more than {source.MemoryMegabytes:#,0} MB.",
                 source.Where, "Check that each join has a condition. If the rows are right, raise memory beside the "
                 + "query."));
@@ -164,13 +164,13 @@ internal static class QueryReader
         // The keys of a JSON object become columns. They can be the names of patients.
         if (!source.MayQuote && columns.Any(column => IsNested(column.Type) && !isName(column.Name)
             && !source.Query.Contains(column.Name, StringComparison.OrdinalIgnoreCase)))
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "A column holds lists, records or bytes instead of numbers or words.", where,
                 "Convert the column in the query, or leave it out. 'fedactors doctor' shows its name on your screen."));
         // A header in one piece. Without a header, it would be a patient, so the message does not show it.
         if (columns.Any(column => ",;\t|".Any(mark => column.Name.Count(letter => letter == mark) > 1
             && !column.Name.Contains($"{mark} ", StringComparison.Ordinal))))
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, "Whole lines were read as one column.", where,
+            throw new FaultException(new Fault(DataFaults.QueryFailed, "Whole lines were read as one column.", where,
                 "A line of the file probably has more or fewer fields than the first one. Correct this line. To leave "
                 + "such lines out, write read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
         Reader[] readers = [.. columns.Select((column, field) =>
@@ -184,7 +184,7 @@ internal static class QueryReader
         foreach (var twin in readers.GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))
         {
             if (twin.Count() > 1)
-                throw new FaultException(new Fault(FaultNumber.DuplicateName,
+                throw new FaultException(new Fault(InputFaults.DuplicateName,
                     $"The query returns two columns named '{twin.Key}'.", where,
                     "Give each column a name of its own with AS. With files, EXCLUDE leaves a column out."));
         }
@@ -196,13 +196,13 @@ internal static class QueryReader
         var code = Type.GetTypeCode(type);
         // All lists would have the same text, and so would all blobs.
         if (isName(name) && (IsBlob(type) || IsNested(type)))
-            throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
                 $"Convert it to text in the query: (...)::text AS {name}."));
         if (isName(name))
             return code is not (TypeCode.Single or TypeCode.Double or TypeCode.Decimal)
                 ? new WordReader(name)
-                : throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+                : throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                     $"'{name}' is a number with decimals, or a very long one. Rounding could make two names one.",
                     where, "Read it as text, under its name in the file: read_csv('FILE', types = {'COLUMN': "
                         + "'VARCHAR'}). If another program wrote 7 as 7.0, this is enough: COLUMN::BIGINT."));
@@ -215,7 +215,7 @@ internal static class QueryReader
             return new WordReader(name);
         if (code is >= TypeCode.SByte and <= TypeCode.Decimal or TypeCode.Boolean || type == typeof(BigInteger))
             return new NumberReader(name, type);
-        throw new FaultException(new Fault(FaultNumber.ValueNotAllowed,
+        throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             $"'{name}' is neither a number nor a word, but a {TypeName(type)}.", where,
             type == typeof(TimeSpan)
                 ? "Days: later::date - earlier::date. Years: extract(year FROM age(later, earlier))."

@@ -41,14 +41,14 @@ internal static partial class QueryRules
         if (source.Database == PatientSource.Files && tree.Text("error_type") == "parser")
             return;
         if ((bool)tree["error"]!)
-            throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
+            throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
                 "The query has a part that the privacy rules cannot check "
                     + $"({tree.Text("error_message").TrimEnd('!', '.')}).",
                 source.Where,
                 "Write one SELECT in standard SQL. Write AS before each new name, put unusual names in double quotes, "
                     + "and use functions instead of special operators."));
         if (MixingSearch.Find(tree, AggregatesOf(connection, aggregates ?? [])) is { } found)
-            throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
+            throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
                 $"The query has {found}. With it, one patient can change the row of another, and the privacy ledger "
                     + "charges too little.", source.Where,
                 "Let each row depend on one patient. Aggregates are allowed with GROUP BY patient. Join their "
@@ -73,7 +73,7 @@ internal static partial class QueryRules
                 : guessesTypes && !GivesType(source.Query, column) ? WhatFewDecide(column, table)
                 : default;
             if (what is not null)
-                throw new FaultException(new Fault(FaultNumber.PatientsDependOnOthers,
+                throw new FaultException(new Fault(DataFaults.PatientsDependOnOthers,
                     $"'{column.Name}' has {what}. So one patient can change how the other rows are read, and the "
                         + "privacy ledger charges too little.", source.Where, fix));
         }

@@ -40,14 +40,14 @@ internal static partial class QueryServer
     public static OpenQuery Open(PatientSource source)
     {
         if (HasOtherDriver(source) && MoreThanSelect().IsMatch(NoCode().Replace(source.Query, " ")))
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query could change the database.",
+            throw new FaultException(new Fault(DataFaults.QueryFailed, "The query could change the database.",
                 source.Where, "Write one SELECT without anything else. Put a name such as update in quotes."));
         // PostgreSQL reads the query first, because the server names a typing error better. See Checked.
         if (source.KeepsPatientsApart && source.Database != PostgreSql)
             QueryRules.Check(source);
         var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;
         var factory = Type.GetType(driver)?.GetField("Instance")?.GetValue(null) as DbProviderFactory
-            ?? throw new FaultException(new Fault(FaultNumber.UnknownName,
+            ?? throw new FaultException(new Fault(InputFaults.UnknownName,
                 $"There is no database driver '{source.Database}'.", source.Where,
                 "Write source = duckdb for files, source = postgresql, or the type of a driver's factory: "
                     + "\"Company.ClientFactory, Company.Client\". Put the driver's files beside the program."));
@@ -78,7 +78,7 @@ internal static partial class QueryServer
                 "3D000" => ": the server has no database with this name.",
                 _ => e is DbException && !Fault.MayHoldPassword(e.Message) ? $": {e.Message}" : ".",
             };
-            throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.DatabaseUnreachable,
+            throw new FaultException(new Fault(PeerFaults.DatabaseUnreachable,
                 $"The database with the patients cannot be reached{cause}",
                 source.Where, "Check that the server runs, and check the connection-file beside the query. "
                     + (source.Database == PostgreSql
@@ -107,7 +107,7 @@ internal static partial class QueryServer
             columns = [.. Enumerable.Range(0, result.FieldCount).Select(k => (result.GetName(k),
                 result.GetDataTypeName(k).Split('(')[0] is "numeric" or "money"))];
         if (columns.Count == 0)
-            throw new FaultException(new Fault(FaultNumber.QueryFailed, "The query returns no table.", source.Where,
+            throw new FaultException(new Fault(DataFaults.QueryFailed, "The query returns no table.", source.Where,
                 "Write one SELECT without anything else."));
         if (source.KeepsPatientsApart)
             QueryRules.Check(source, (string[])Sql.Run(command.Connection!,

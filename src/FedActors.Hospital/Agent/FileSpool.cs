@@ -1,6 +1,6 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Agent;
 

@@ -1,9 +1,8 @@
 using Akka.Actor;
-using FedActors.Actors.Storage;
-using FedActors.Core.Approvals;
-using FedActors.Core.Hospital;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Approvals;
+using FedActors.Runtime.Actors;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Agent;
 

@@ -344,5 +344,5 @@ public sealed class HospitalMachine : StateMachine
 
     internal void LogUnexpected(string place) => Effects.Error(
         "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
-        FaultNumber.Unexpected.Code(), Id, place);
+        OwnFaults.Unexpected.Code(), Id, place);
 }

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -278,17 +280,17 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
                 known.Faults[0].Code, site.Hospital, id);
         else if (cause is not null)
             Log(Severity.Error, "{Number}: an exception ended the training of {Hospital} for {RoundId}: {Place}",
-                FaultNumber.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
+                OwnFaults.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
         else if (IsVerbose)
             Log(Severity.Info,
                 "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
-                FaultNumber.NotFinite.Code(), site.Hospital, id);
+                JobFaults.NotFinite.Code(), site.Hospital, id);
     }
 
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
         "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
             + "job.secure-aggregation.range. The job has noise, so the hub does not get this warning",
-        FaultNumber.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
+        TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
 
     private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {

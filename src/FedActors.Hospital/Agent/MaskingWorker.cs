@@ -1,6 +1,5 @@
 using Akka.Actor;
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Agent;
 

@@ -158,6 +158,6 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
     }
 
     private void Decline(Request request, string why) => job.Decline(
-        request, DropReason.Refused, $"{FaultNumber.SecaggModelChainBroken.Code()}: {why}",
-        FaultNumber.SecaggModelChainBroken);
+        request, DropReason.Refused, $"{SumFaults.SecaggModelChainBroken.Code()}: {why}",
+        SumFaults.SecaggModelChainBroken);
 }

@@ -1,5 +1,7 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -20,7 +22,7 @@ internal sealed class Participation : IDisposable
     private const string UnexpectedDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
 
     // The file's own fault names paths and settings. It stays in the hospital's log.
-    private static readonly Fault PolicyUnusable = new(FaultNumber.PolicyUnusable,
+    private static readonly Fault PolicyUnusable = new(HospitalFaults.PolicyUnusable,
         "This hospital's policy file has a fault, so it releases nothing.", "", "Ask its data officer.");
 
     // The hub's JobClosed message can get lost. So a silent job is freed after this time.
@@ -381,7 +383,7 @@ internal sealed class Participation : IDisposable
         // Job and state come from the hub and are not proven yet. They can cause any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            var misfit = new Fault(FaultNumber.SecaggPlanMismatch, "The offered state does not fit the job.",
+            var misfit = new Fault(SumFaults.SecaggPlanMismatch, "The offered state does not fit the job.",
                 UnexpectedError.Locate(e), "Use the same version of FedActors at the hub and at the hospital.");
             return facts with { Misfit = misfit };
         }
@@ -393,9 +395,9 @@ internal sealed class Participation : IDisposable
 
     private void DeclineOtherMembers(RoundProtocol.RoundOffered offer, Peer sender)
     {
-        var detail = $"{FaultNumber.MembersDiffer.Code()}: This hospital has the members file of version "
+        var detail = $"{HospitalFaults.MembersDiffer.Code()}: This hospital has the members file of version "
             + $"{_hospital.Site.Security.Roster.Version}, and the hub opened the round with other keys.";
-        Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, FaultNumber.MembersDiffer));
+        Decline(offer, sender, new OfferAnswer.Decline(DropReason.OtherMembers, detail, HospitalFaults.MembersDiffer));
     }
 
     // Reserves the budget before the hospital says "ready". Otherwise two jobs could each get the last budget of some
@@ -405,8 +407,8 @@ internal sealed class Participation : IDisposable
         var charge = request.Round.Price(request.Offer.Id);
         if (_hospital.IsReservedForOthers(charge))
         {
-            Decline(request, DropReason.BudgetReserved, $"{FaultNumber.BudgetExhausted.Code()}: The rest of the "
-                + "privacy budget is kept for another job that is about to begin.", FaultNumber.BudgetExhausted);
+            Decline(request, DropReason.BudgetReserved, $"{PrivacyFaults.BudgetExhausted.Code()}: The rest of the "
+                + "privacy budget is kept for another job that is about to begin.", PrivacyFaults.BudgetExhausted);
             return false;
         }
         Reservation = charge;

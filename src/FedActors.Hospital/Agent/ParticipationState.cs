@@ -1,5 +1,6 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -90,11 +91,11 @@ public readonly record struct ParticipationState
         // Otherwise one job could have two participations, and each could train on another model.
         var terms = offer.Job.Terms;
         if (offer.Id.Job != terms.FullName)
-            return Refuse(FaultNumber.SecaggPlanMismatch, "The round belongs to another job than the offer names.");
+            return Refuse(SumFaults.SecaggPlanMismatch, "The round belongs to another job than the offer names.");
 
         var most = Math.Min((long)Submissions * terms.Cohort.Attempts, MostAttempts);
         if (offer.Id.Attempt > most)
-            return Refuse(FaultNumber.TooManyAttempts,
+            return Refuse(HospitalFaults.TooManyAttempts,
                 $"This is attempt {offer.Id.Attempt} at the round. With cohort.attempts = "
                     + $"{terms.Cohort.Attempts}, this hospital takes part in at most {most}.");
         return null;
@@ -117,12 +118,12 @@ public readonly record struct ParticipationState
         var invited = round.Cohort.Length;
         var least = round.Quorum.CountLeast(invited);
         if (invited < least)
-            return Refuse(FaultNumber.SecaggWeakParameters,
+            return Refuse(SumFaults.SecaggWeakParameters,
                 $"{invited} hospitals are invited, and a secure sum of this job needs {least}.");
 
         var cap = round.Step.WeightCap;
         if (facts.Policy is { } policy && PolicyRules.CheckWeight(policy, cap).Refusal is not null)
-            return Refuse(FaultNumber.ValueOutOfRange,
+            return Refuse(InputFaults.ValueOutOfRange,
                 $"Its nominal-patients are more than job.secure-aggregation.weight-cap = {cap} allows.",
                 DropReason.WeightAboveCap);
         if (round.Step.FindFault() is { } fault)

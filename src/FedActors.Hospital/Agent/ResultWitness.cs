@@ -124,7 +124,7 @@ internal sealed class ResultWitness(HospitalMachine hospital)
                 hospital.Id, job, fault);
         else if (answer.Verdict == ResultVerdict.Differs)
             hospital.Effects.Error("{Number}: {Hospital} computed another result of job {Job} than the hub. {Detail}",
-                FaultNumber.ResultDisputed.Code(), hospital.Id, job, answer.Detail);
+                StudyFaults.ResultDisputed.Code(), hospital.Id, job, answer.Detail);
         else
             hospital.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
                 hospital.Id, job, ResultAnswer.Describe(answer.Verdict), answer.Link);

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -61,7 +63,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 else
                     answer = new Answer(request, Verdict.Pending,
                         "The rest of the study's budget or allowance is kept for an earlier job.",
-                        FaultNumber.ApprovalPending);
+                        JobFaults.ApprovalPending);
             }
             TellOfficer(book, answer);
             yield return answer;
@@ -111,10 +113,10 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private static Answer Explain(Digest request, Fault fault) => fault.Number switch
     {
         // The fault itself names a path at the hospital.
-        FaultNumber.StudyBookUnusable =>
+        HospitalFaults.StudyBookUnusable =>
             new Answer(request, Verdict.Pending, "This hospital cannot write its book of studies.", fault.Number),
         // A new members file may be on its way.
-        FaultNumber.SignerUnknown or FaultNumber.ApprovalPending =>
+        JobFaults.SignerUnknown or JobFaults.ApprovalPending =>
             new Answer(request, Verdict.Pending, fault.What, fault.Number),
         _ => new Answer(request, Verdict.Refused, $"{fault.What} {fault.Fix}", fault.Number),
     };
@@ -127,9 +129,9 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (!study.IsGenuine(facts.Roster))
             throw DoubtSignature();
         if (!study.Plan.Hospitals.Contains(site.Hospital))
-            throw Refuse(FaultNumber.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
+            throw Refuse(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
         if (book.FindStudy(study.Plan.Name) is not null)
-            throw Refuse(FaultNumber.StudyNameTaken, "This hospital knows another study with this name.",
+            throw Refuse(JobFaults.StudyNameTaken, "This hospital knows another study with this name.",
                 "Propose the study under another name.");
         RequireRoom(book, study.Author);
         // Reading costs the most, so it comes last.
@@ -147,15 +149,15 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (!job.IsGenuine(facts.Roster))
             throw DoubtSignature();
         if (!study.Plan.People.Contains(job.Author))
-            throw Refuse(FaultNumber.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
+            throw Refuse(JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
         var name = _studies.Reader.ReadJob(study.Signed, job.Job, "job").Job.Name;
         if (known is null && book.FindJob(name) is not null)
-            throw Refuse(FaultNumber.JobRunsOnce, "This hospital knows another job with this name.",
+            throw Refuse(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");
         if (!study.WasApproved)
             RequireRoom(book, study.Signed.Author);
         if (known is null && study.Jobs.Count >= MostJobs)
-            throw Refuse(FaultNumber.JobBeyondStudy, $"The study has {MostJobs} jobs already.", "Propose a new study.");
+            throw Refuse(JobFaults.JobBeyondStudy, $"The study has {MostJobs} jobs already.", "Propose a new study.");
         return new StudyEvent.JobReceived(facts.Now, name, job);
     }
 
@@ -165,10 +167,10 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var texts = unapproved.SelectMany(
             study => study.Jobs.Select(job => job.Signed.Job.Length).Append(study.Plan.Length));
         if (texts.Sum(length => (long)Math.Max(length, LeastSize)) >= MostUnapproved)
-            throw Refuse(FaultNumber.ApprovalPending, "Too many requests of this person have never been approved.", "");
+            throw Refuse(JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }
 
-    private static FaultException DoubtSignature() => Refuse(FaultNumber.SignerUnknown,
+    private static FaultException DoubtSignature() => Refuse(JobFaults.SignerUnknown,
         "No researcher in this hospital's members file has signed the request.",
         "If this goes on, the hub may have altered it. Tell the federation's office.");
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Hospital;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hospital.Agent;
 

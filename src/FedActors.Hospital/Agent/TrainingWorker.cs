@@ -1,10 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hospital.Agent;
 

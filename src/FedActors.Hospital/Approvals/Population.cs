@@ -1,4 +1,5 @@
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
@@ -13,7 +14,7 @@ public sealed record Population(string Scope, Digest Ledger)
 
     /// <summary>FA-8113 if this ledger belongs to another population; else null.</summary>
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
-        FaultNumber.PopulationChanged,
+        HospitalFaults.PopulationChanged,
         $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. "
             + "So no job with noise runs.",
         "node.hospital.privacy.ledger",

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
@@ -45,7 +47,7 @@ public sealed record StudyBook
     {
         if (Restore?.LedgerRecord is not { } record || reconciledAt > record)
             return null;
-        return new Fault(FaultNumber.LedgerNotReconciled,
+        return new Fault(HospitalFaults.LedgerNotReconciled,
             "This hospital was restored from a backup. It releases nothing until its privacy ledger is reconciled.",
             "node.hospital.privacy.ledger",
             $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/backup.md.");

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Studies;
+using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -22,14 +24,14 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     {
         if (book.Damage is not null)
             return new Answer(request, Verdict.Pending,
-                "This hospital cannot read its decisions, so it releases nothing.", FaultNumber.StudyBookUnusable);
+                "This hospital cannot read its decisions, so it releases nothing.", HospitalFaults.StudyBookUnusable);
         if (book.FindStudy(request) is { } study)
             return JudgeStudy(study) with { Readers = ListReaders(study) };
         // The hub may have the same job with the signature of a newer key.
         if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
             return JudgeJob(job);
         return new Answer(request, Verdict.Unknown,
-            "This hospital has no such request from a current researcher.", FaultNumber.SignerUnknown);
+            "This hospital has no such request from a current researcher.", JobFaults.SignerUnknown);
     }
 
     /// <summary>The answer to an offer. It also checks that the hub has changed nothing.</summary>
@@ -42,13 +44,13 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         var study = book.GetStudy(job).Plan;
         if (offer.Job.Identity != job.Signed.Job.Identity || !offer.Job.IsIntact)
             return Refuse(
-                job, FaultNumber.OfferNotSigned, $"The offer is not the job that {job.Signed.Author} signed.");
+                job, JobFaults.OfferNotSigned, $"The offer is not the job that {job.Signed.Author} signed.");
         if (offer.Cohort.Except(study.Hospitals).Any())
-            return Refuse(job, FaultNumber.OfferNotSigned, "The offer invites hospitals that are not in the study.");
+            return Refuse(job, JobFaults.OfferNotSigned, "The offer invites hospitals that are not in the study.");
         if (job.Begun is { } begun && begun.Plan != offer.Job.Hash)
-            return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+            return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
         if (answer.NeedsAll && !offer.Cohort.SequenceEqual(study.Hospitals))
-            return Refuse(job, FaultNumber.SameHospitalsOnly,
+            return Refuse(job, JobFaults.SameHospitalsOnly,
                 "Without noise, this hospital takes part only with all hospitals of the study.");
         return answer;
     }
@@ -102,19 +104,19 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         {
             Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys => new Answer(hash, Verdict.Pending,
                 $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
-                FaultNumber.ApprovalPending),
+                JobFaults.ApprovalPending),
             Verdict.Approved => new Answer(hash, verdict),
             Verdict.Pending when study.WasApproved => new Answer(hash, verdict,
                 "This hospital was restored from a backup. Its data officer must approve the study again.",
-                FaultNumber.ApprovalPending),
+                JobFaults.ApprovalPending),
             Verdict.Pending =>
-                new Answer(hash, verdict, "The study waits for the data officer.", FaultNumber.ApprovalPending),
+                new Answer(hash, verdict, "The study waits for the data officer.", JobFaults.ApprovalPending),
             Verdict.Refused =>
                 new Answer(
-                    hash, verdict, $"The data officer has refused the study. {reason}", FaultNumber.ApprovalRefused),
+                    hash, verdict, $"The data officer has refused the study. {reason}", StudyFaults.ApprovalRefused),
             Verdict.Withdrawn =>
-                new Answer(hash, verdict, $"The hospital has left the study. {reason}", FaultNumber.ApprovalRefused),
-            _ => new Answer(hash, verdict, $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", FaultNumber.StudyEnded),
+                new Answer(hash, verdict, $"The hospital has left the study. {reason}", StudyFaults.ApprovalRefused),
+            _ => new Answer(hash, verdict, $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", StudyFaults.StudyEnded),
         };
     }
 
@@ -124,15 +126,15 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
             return unapproved with { Request = job.Hash };
         if (job.Decision is { IsApproved: false } refusal)
-            return Refuse(job, FaultNumber.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+            return Refuse(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
         if (job.Begun is { } begun && begun.Snapshot != study.Approval!.Snapshot)
-            return Refuse(job, FaultNumber.JobRunsOnce, "The job has begun with patients that the hospital has since "
+            return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
                 + "replaced. A job of another name gets the new ones.");
         if (JudgeRestore(job, study) is { } doubt)
             return doubt;
         if (site.PolicyFault is not null)
             return Wait(
-                job, FaultNumber.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+                job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
         try
         {
             return JudgeNoise(job, study) ?? JudgeAmendment(job, study) ?? Approve(job);
@@ -147,11 +149,11 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     private Answer? JudgeRestore(JobEntry job, StudyEntry study)
     {
         if (job.IsInBackup)
-            return Refuse(job, FaultNumber.JobRunsOnce, "The job is done. Give a new job another name.");
+            return Refuse(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
         if (book.FindUnreconciled(site.LedgerReconciledAt) is { } unreconciled)
             return Wait(job, unreconciled.Number, unreconciled.What);
         if (study.NeedsNewApproval(job))
-            return Wait(job, FaultNumber.ApprovalPending,
+            return Wait(job, JobFaults.ApprovalPending,
                 "This hospital was restored from a backup, so each job of this study waits for the data officer.");
         return null;
     }
@@ -161,18 +163,18 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (!Read(job).HasNoise)
             return JudgeWithoutNoise(job);
         if (site.Population is not null && site.Population != book.Population?.Population)
-            return Wait(job, FaultNumber.PopulationChanged,
+            return Wait(job, HospitalFaults.PopulationChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         if (study.Approval!.Patients > site.MostPatients)
             return Wait(
-                job, FaultNumber.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
+                job, HospitalFaults.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
         return null;
     }
 
     private Answer? JudgeWithoutNoise(JobEntry job)
     {
         if (site.WithoutNoise == WithoutNoise.Refuse)
-            return Refuse(job, FaultNumber.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
+            return Refuse(job, PrivacyFaults.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
         if (site.Limits is { } limits && PolicyRules.CheckRows(limits, Read(job).Limits).Refusal is { } refusal)
             return Refuse(job, refusal.Number, $"{refusal.What} {refusal.Fix}");
         return null;
@@ -183,12 +185,12 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (job.Begun is not null || FindAmendment(job) is not { } amendment)
             return null;
         if (!amendment.FitsBudget)
-            return Refuse(job, FaultNumber.StudyBudgetSpent,
+            return Refuse(job, JobFaults.StudyBudgetSpent,
                 $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
         if (!amendment.NeedsDecision)
             return null;
         var concern = amendment.Concern is null ? "" : $", and it {amendment.Concern}";
-        return Wait(job, FaultNumber.ApprovalPending,
+        return Wait(job, JobFaults.ApprovalPending,
             $"The study has not planned this job{concern}, so it waits for the data officer.");
     }
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 
@@ -32,7 +33,7 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
         }
         _asked = (_asked + 1) % gateways.Length;
         throw new HubException(
-            new Fault(FaultNumber.HubNotReady, "This node does not lead the hub, or does not answer.",
+            new Fault(JobFaults.HubNotReady, "This node does not lead the hub, or does not answer.",
             $"{gateway.Path.Address.Host}:{gateway.Path.Address.Port}", "Wait. The hospital asks the other nodes."));
     }
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Connection;
 

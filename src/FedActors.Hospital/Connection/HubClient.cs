@@ -4,11 +4,14 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Runtime.Serialization;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 
@@ -174,7 +177,7 @@ public sealed class HubClient : IHubClient
         }
         catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)
         {
-            if (trouble.Fault.Number == FaultNumber.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
+            if (trouble.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
                 return await ExchangeAsync(question, patience, stop, isRepeated: true);
             TryNextHub(hub);
             throw trouble;
@@ -192,15 +195,15 @@ public sealed class HubClient : IHubClient
         using var _ = response;
         throw response.StatusCode switch
         {
-            HttpStatusCode.Forbidden => new HubException(new Fault(FaultNumber.HospitalNotAdmitted,
+            HttpStatusCode.Forbidden => new HubException(new Fault(HospitalFaults.HospitalNotAdmitted,
                 "The hub does not accept this hospital's certificate any more.", $"{_hub}",
                 "Ask the federation's office whether it has revoked this hospital."), isFinal: true),
             HttpStatusCode.MisdirectedRequest => NotLeading(_hub),
             HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
-                new HubException(new Fault(FaultNumber.FileNotOffered,
+                new HubException(new Fault(HospitalFaults.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{_hub}",
                 "Ignore this error if it happens once. The round may be over."), isFinal: true),
-            HttpStatusCode.InternalServerError => new HubException(new Fault(FaultNumber.EndpointFailed,
+            HttpStatusCode.InternalServerError => new HubException(new Fault(HospitalFaults.EndpointFailed,
                 "An unexpected error occurred at the hub (HTTP status 500).", $"{_hub}",
                 "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
             var status => Unreadable($"The answer has the status {(int)status}."),
@@ -210,7 +213,7 @@ public sealed class HubClient : IHubClient
     private HubException NotLeading(HostPort node)
     {
         TryNextHub(node);
-        return new HubException(new Fault(FaultNumber.HubNotReady, "This node does not lead the hub.", $"{node}",
+        return new HubException(new Fault(JobFaults.HubNotReady, "This node does not lead the hub.", $"{node}",
             "Wait. The hospital asks the hub's other nodes. If this does not end, ask the hub's operator."));
     }
 
@@ -233,14 +236,14 @@ public sealed class HubClient : IHubClient
         var now = _admission.Clock.GetUtcNow();
         // Another federation can have the same name.
         if (shown?.Issuer == root.Subject && Certificates.FaultOf(shown, root, Certificates.ServerUsage, now, "")
-            is var fault and not { Number: FaultNumber.CertificateUntrusted })
-            return new Fault(FaultNumber.HubNotGenuine,
+            is var fault and not { Number: RuntimeFaults.CertificateUntrusted })
+            return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
-                $"{_hub}", fault?.Number == FaultNumber.CertificateOutOfDate
+                $"{_hub}", fault?.Number == RuntimeFaults.CertificateOutOfDate
                     ? "Check this machine's clock. If it is right, tell the hub's operator that the certificate "
                         + "has expired."
                     : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
-        return new Fault(FaultNumber.HubNotGenuine,
+        return new Fault(HospitalFaults.HubNotGenuine,
             $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
                 + "The connection needs certificates on both sides, so it cannot pass such a device.");
@@ -251,7 +254,7 @@ public sealed class HubClient : IHubClient
 
     private Uri? AddressOfProxyTo(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
 
-    private HubException Unreadable(string what) => new(new Fault(FaultNumber.HubUnreachable,
+    private HubException Unreadable(string what) => new(new Fault(RuntimeFaults.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{_hub}",
         "Check that hub and hospital run the same version of FedActors."));
 
@@ -265,17 +268,17 @@ public sealed class HubClient : IHubClient
             HttpRequestException { InnerException: HubException own } => own,
             // The handler checks each TLS connection against the hub's certificate, also one to a proxy.
             HttpRequestException or OperationCanceledException when AddressOfProxyTo(hub) is { Scheme: "https" } =>
-                Trouble(FaultNumber.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
+                Trouble(RuntimeFaults.HubUnreachable, $"The address of the proxy {ProxyTo(hub)} begins with https://.",
                     "Write http:// in the variable HTTPS_PROXY. The connection to the hub stays encrypted.",
                     isFinal: true),
             // The exception's message has the proxy's address with its password.
             HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel =>
                 (int?)tunnel.StatusCode switch
                 {
-                    407 or 401 => Trouble(FaultNumber.ProxyLoginNeeded,
+                    407 or 401 => Trouble(RuntimeFaults.ProxyLoginNeeded,
                         $"The proxy {ProxyTo(hub)} demands a login, or refuses the one it got.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
-                    var status => Trouble(FaultNumber.HubUnreachable,
+                    var status => Trouble(RuntimeFaults.HubUnreachable,
                         $"The proxy {ProxyTo(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
                         "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
@@ -287,21 +290,21 @@ public sealed class HubClient : IHubClient
             {
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
             } http when ProxyTo(hub) is { } proxy =>
-                Trouble(FaultNumber.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
+                Trouble(RuntimeFaults.HubUnreachable, $"The proxy {proxy} does not answer: {Cause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy runs."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
-                Trouble(FaultNumber.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                Trouble(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
                     "Check the name. If only a proxy can reach the internet, set node.hospital.proxy."),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
-                Trouble(FaultNumber.HubUnreachable, "The hub ended the connection without an answer.",
+                Trouble(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
                     "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
                         + "is revoked. Ask the federation's office."),
-            HttpRequestException http => Trouble(FaultNumber.HubUnreachable, $"The hub does not answer: {Cause(http)}.",
+            HttpRequestException http => Trouble(RuntimeFaults.HubUnreachable, $"The hub does not answer: {Cause(http)}.",
                 $"Check that the hub runs, and that {firewall}."),
-            OperationCanceledException => Trouble(FaultNumber.HubUnreachable, "The hub does not answer in time.",
+            OperationCanceledException => Trouble(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
                 $"Check that the hub runs, and that {firewall}."),
-            IOException or SerializationException => Trouble(FaultNumber.HubUnreachable,
+            IOException or SerializationException => Trouble(RuntimeFaults.HubUnreachable,
                 $"The connection to the hub failed: {Cause(failure)}.", $"Check that {firewall}."),
             _ => null,
         };

@@ -1,11 +1,16 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 
@@ -174,7 +179,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         SessionProtocol.WithMembers answer => answer.MembersVersion > _settings.Roster().Version,
         // The hub may have a new key.
-        HubException failure => failure.Fault.Number == FaultNumber.HubNotGenuine,
+        HubException failure => failure.Fault.Number == HospitalFaults.HubNotGenuine,
         _ => false,
     };
 
@@ -198,7 +203,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                 AskForMail();
                 return;
             case (_, Exception failure):
-                Log((failure as HubException)?.Fault ?? new Fault(FaultNumber.HubUnreachable,
+                Log((failure as HubException)?.Fault ?? new Fault(RuntimeFaults.HubUnreachable,
                     $"The hub does not answer: {failure.Message.TrimEnd('.')}.", "", "Wait."));
                 AskLater(answered.Question);
                 return;
@@ -242,7 +247,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
                     Connect();
                 break;
             case (_, SessionProtocol.Broken) when _wanted is null:
-                Log(new Fault(FaultNumber.HubUnreachable, "The hub does not accept this hospital's new session.", "",
+                Log(new Fault(RuntimeFaults.HubUnreachable, "The hub does not accept this hospital's new session.", "",
                     "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
                         + "office."));
                 AskLater(NewSession());
@@ -279,7 +284,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         Span<byte> random = stackalloc byte[1];
         _settings.Random.Fill(random);
-        var (least, most) = _logged?.Fault.Number == FaultNumber.ProxyLoginNeeded
+        var (least, most) = _logged?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
             ? (FirstLoginPause, LongestLoginPause)
             : (Pause, LongestPause);
         var pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks, least.Ticks, most.Ticks));
@@ -292,7 +297,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         var now = _settings.Clock.GetUtcNow();
         if (_logged is var (last, at) && last.Number == fault.Number
-            && (fault.Number != FaultNumber.HubUnreachable || last.Fix == fault.Fix || now - at < LogEvery))
+            && (fault.Number != RuntimeFaults.HubUnreachable || last.Fix == fault.Fix || now - at < LogEvery))
             return;
         _log.Warning("{Hospital} cannot reach its hub, and keeps trying. {Fault}", _settings.Hospital, fault);
         _logged = (fault, now);
@@ -302,14 +307,14 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     {
         if (challenge.Hospital != _settings.Hospital || challenge.Nonce != _hello!.Nonce
             || !_settings.Roster().Coordinator.Verifies(challenge.Statement(), challenge.Signature))
-            return new Fault(FaultNumber.HubNotGenuine, "The answer does not have the hub's signature.", "",
+            return new Fault(HospitalFaults.HubNotGenuine, "The answer does not have the hub's signature.", "",
                 "Check that hub and hospital have joined the same federation.");
         _hubTime = challenge.At is { } at ? new HubTime(at, _settings.Clock.GetTimestamp()) : null;
         // A clock that is far ahead also makes the members file look expired.
         if ((CompareClocks() ?? _settings.CheckExpiry()) is { } fault)
             return fault;
         if (challenge.Epoch < _epoch)
-            return new Fault(FaultNumber.HubNotReady,
+            return new Fault(JobFaults.HubNotReady,
                 $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, now {_epoch}.",
                 "", "Wait. This node will notice that another one leads.");
         return null;
@@ -325,7 +330,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         // Two sites may differ by this much on whether a certificate is valid.
         return (hub - now).Duration() > Certificates.Slack
             ? new Fault(
-                FaultNumber.ClockOff, $"This machine's clock says {now:u}, and the hub's clock says {hub:u}.", "",
+                HospitalFaults.ClockOff, $"This machine's clock says {now:u}, and the hub's clock says {hub:u}.", "",
                 "Set the wrong clock. The hospital then takes part again.")
             : null;
     }

@@ -1,6 +1,6 @@
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

@@ -1,16 +1,18 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using static FedActors.Actors.Transport.HubInbox;
-using static FedActors.Core.Hospital.HospitalMachine;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using static FedActors.Hospital.Agent.HospitalMachine;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Hospital.Connection;
 
@@ -176,7 +178,7 @@ internal sealed class JobInbox : ReceiveActor
             {
                 // A hub that has just restarted offers no file yet. Its new session then cancels this wait, and the
                 // download continues with its new offer.
-                if (e is HubException { Fault.Number: FaultNumber.FileNotOffered })
+                if (e is HubException { Fault.Number: HospitalFaults.FileNotOffered })
                     await Task.Delay(Patience, _settings.Clock, fetch.Token);
                 file.End();
                 throw;
@@ -269,7 +271,7 @@ internal sealed class JobInbox : ReceiveActor
             }
             catch (AskTimeoutException)
             {
-                var lost = new Fault(FaultNumber.FileNotOffered, "The hospital does not have its update any more.",
+                var lost = new Fault(HospitalFaults.FileNotOffered, "The hospital does not have its update any more.",
                     $"{request.Id}", "Nothing. The hospital takes part in the next attempt.");
                 // Tell the hub, or it waits until the round's deadline. A secure sum has a shorter deadline.
                 if (request.Session is null)

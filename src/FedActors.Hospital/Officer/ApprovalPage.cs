@@ -1,14 +1,18 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using FedActors.Actors.Configuration;
 using FedActors.Analyses.Formulas;
-using FedActors.Core.Approvals;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Data.Queries;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Officer;
 

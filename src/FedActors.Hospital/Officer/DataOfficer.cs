@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
-using IdentityFolder = FedActors.Actors.Membership.IdentityFolder;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using IdentityFolder = FedActors.Runtime.Membership.IdentityFolder;
 
 namespace FedActors.Hospital.Officer;
 
@@ -31,7 +33,7 @@ public sealed class DataOfficer
     public DataOfficer(NodePlan node, string officer, TimeProvider clock)
     {
         if (node.Hospital is null)
-            throw new FaultException(new Fault(FaultNumber.SettingOfAnotherRole, "Only a hospital approves studies.",
+            throw new FaultException(new Fault(HospitalFaults.SettingOfAnotherRole, "Only a hospital approves studies.",
                 node.File, "Give the node file of a hospital."));
         _node = node;
         _officer = officer;
@@ -143,7 +145,7 @@ public sealed class DataOfficer
     {
         var study = RequireApproved(name);
         var entry = study.Jobs.Find(known => known.Name == $"{name}.{job}") ?? throw new FaultException(new Fault(
-            FaultNumber.UnknownJob, $"No job '{job}' of this study has arrived.", name,
+            JobFaults.UnknownJob, $"No job '{job}' of this study has arrived.", name,
             "'study show' lists its jobs."));
         if (isApproved)
             RequireSeen(Glance(name), entry);
@@ -171,7 +173,7 @@ public sealed class DataOfficer
         DateOnly.TryParseExact(text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
             ? date
             : throw new FaultException(new Fault(
-                FaultNumber.Usage, "Today's date cannot be read.", "", "Write year, month and day, as in 2027-12-31."));
+                InputFaults.Usage, "Today's date cannot be read.", "", "Write year, month and day, as in 2027-12-31."));
 
     /// <summary>Deletes the snapshot of an ended study, because the officer confirms the date.</summary>
     /// <param name="today">By the officer's own calendar.</param>
@@ -182,15 +184,15 @@ public sealed class DataOfficer
         var study = Find(_book.ReadOrThrow(), name);
         const string Fix = "Set the wrong clock. To delete the snapshot whatever the date is, withdraw from the study.";
         if (ClockWatch.Read(_node.Data).IsWrong)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.ClockOff,
+            throw new FaultException(new Fault(HospitalFaults.ClockOff,
                 "Nothing was deleted. This machine's clock differed from the hub's at their last contact.", name, Fix));
         // The officer's time zone can be a day ahead of UTC, or a day behind.
         if (Math.Abs(today.DayNumber - DateOnly.FromDateTime(Now.UtcDateTime).DayNumber) > 1)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.ClockOff,
+            throw new FaultException(new Fault(HospitalFaults.ClockOff,
                 $"Nothing was deleted. You gave the date {today:yyyy-MM-dd}, but this machine's clock says {Now:u}.",
                 name, Fix));
         if (today <= study.Plan.Ends || !study.Plan.HasEnded(Now))
-            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC.", name,
                 "Wait, or withdraw from the study."));
         DeleteUnused(study, Now);
@@ -236,14 +238,14 @@ public sealed class DataOfficer
     {
         var name = study.Plan.Name;
         if (study.Plan.HasEnded(Now))
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
+            throw new FaultException(new Fault(StudyFaults.StudyEnded,
                 $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", name, "The researchers can propose a new one."));
         var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, _snapshots);
         // Only the page of a study that is not approved shows the warnings about today's patients.
         if (study.Approval is null)
             RequireSeen(Glance(name) with { Candidate = candidate });
         if (!acceptsDifference && !candidate.Objections.IsEmpty)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SnapshotsDiffer,
+            throw new FaultException(new Fault(HospitalFaults.SnapshotsDiffer,
                 $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
                 "Check the data, or wait until more patients differ. If you accept the risk, "
                     + "repeat the command with --accept-difference."));
@@ -273,7 +275,7 @@ public sealed class DataOfficer
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The snapshot cannot be written: {e.Message.TrimEnd('.')}.", "node.data",
                 "Run the command as the user that runs the node. Check the free space on this disk."));
         }
@@ -301,7 +303,7 @@ public sealed class DataOfficer
         var keys = review.NewKeys;
         var isSeen = Seen is not null || SeenKeys == review.NewKeysCode;
         if (!keys.IsEmpty && !isSeen && review.Verdict != Verdict.Ended)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.KeyNotApproved,
+            throw new FaultException(new Fault(JobFaults.KeyNotApproved,
                 $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
                 $"To accept these keys, repeat the command with --new-keys {review.NewKeysCode}."));
         return [.. keys.UnionBy(review.Study.Keys, key => key.Name)];
@@ -311,7 +313,7 @@ public sealed class DataOfficer
     private void RequireSeen(StudyReview review, JobEntry? job = null)
     {
         if (Seen is not null && Seen != review.Stamp(job))
-            throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 "There is a new decision or warning since you opened the page. Nothing was changed.", "",
                 "Go back, load the page again, and read it."));
     }
@@ -320,7 +322,7 @@ public sealed class DataOfficer
     private void Decide(StudyEntry seen, Func<StudyEvent> decide) => _book.Write(book =>
         Find(book, seen.Plan.Name).Decisions.Count == seen.Decisions.Count
             ? decide()
-            : throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.DecisionImpossible,
+            : throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 "Somebody else has just decided about this study.", seen.Plan.Name,
                 "Run 'study show', and decide again.")));
 
@@ -328,11 +330,11 @@ public sealed class DataOfficer
     {
         var study = Find(_book.ReadOrThrow(), name);
         var verdict = study.FindVerdict(Now);
-        return verdict == Verdict.Approved ? study : throw new FaultException(new Fault(FaultNumber.DecisionImpossible,
+        return verdict == Verdict.Approved ? study : throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
             $"The study is not approved. It is {EnumText.Of(verdict)}.", name, "Decide about the whole study first."));
     }
 
     private StudyEntry Find(StudyBook book, string name) => book.FindStudy(name) ?? throw new FaultException(new Fault(
-        FaultNumber.UnknownStudy, $"No study '{name}' has arrived at this hospital.", _node.File,
+        JobFaults.UnknownStudy, $"No study '{name}' has arrived at this hospital.", _node.File,
         "'study list' shows the studies. A study arrives only while the node runs and reaches the hub."));
 }

@@ -1,10 +1,12 @@
 using System.Globalization;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 using FedActors.Reports;
 
 namespace FedActors.Hospital.Officer;
@@ -48,7 +50,7 @@ public sealed class ReleaseListing(string? study, string? job)
     {
         _head = file.Verify(Add);
         if (KnownLink is not null && _knownNumber is null)
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.ReleaseRecordDamaged,
+            throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged,
                 "The release record does not contain this link.", file.LinesPath,
                 _gaps.Count > 0
                     ? $"The link may be from a gap. {_gaps[^1].Entry.Note}"

@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Approvals;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Data.Faults;
 using FedActors.Data.Programs;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Officer;
 
@@ -71,7 +73,7 @@ public sealed record SnapshotCandidate(
         var lines = optOuts.Lines.Index().Where(line => patients.Resembles(line.Item)).ToList();
         if (lines.Count == 0)
             return;
-        throw new FaultException(new Fault(FaultNumber.OptOutsUnusable,
+        throw new FaultException(new Fault(DataFaults.OptOutsUnusable,
             "An opt-out differs from a patient's id only in leading zeros, case, spaces or punctuation. The snapshot "
                 + $"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}.",
             $"{node.Hospital!.OptedOut}, line {lines[0].Index + 1}",
@@ -92,7 +94,7 @@ public sealed record SnapshotCandidate(
     {
         var datasets = node.Hospital!.Datasets;
         return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(
-            FaultNumber.DatasetUnavailable, $"This hospital has no dataset '{PeerText.Safe(name)}'.",
+            JobFaults.DatasetUnavailable, $"This hospital has no dataset '{PeerText.Safe(name)}'.",
             $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));
     }
 

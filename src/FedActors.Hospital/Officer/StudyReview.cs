@@ -1,17 +1,22 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Approvals;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Data.Faults;
+using FedActors.Data.Queries;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Officer;
 
@@ -107,7 +112,7 @@ public sealed record StudyReview(
         return Book.FindJob(name)?.Signed.Text
             ?? Plan.Jobs.Where((_, index) => Planned[index].Plan.Name == name).FirstOrDefault()
             ?? throw new FaultException(new Fault(
-                FaultNumber.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
+                JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
     }
 
     /// <summary>The policy as it is now; null if the hospital has none.</summary>
@@ -191,7 +196,7 @@ public sealed record StudyReview(
     private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)
     {
         if (LacksSnapshot)
-            yield return $"{FaultNumber.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
+            yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
                 + $"Restore the folder snapshots, or run 'fedactors study renew {Plan.Name} --config {Node.File}'.";
         if (OptOutList.FindChange(Node, approval) is { } change)
             yield return $"{change}";

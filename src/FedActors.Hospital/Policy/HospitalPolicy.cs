@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
@@ -71,7 +73,7 @@ public sealed record HospitalPolicy(
     /// <param name="patients">The true number of patients that the hospital trains on.</param>
     public Fault? Misjudges(long patients) =>
         patients > MostPatientsPerNominal * NominalPatients || NominalPatients > MostPatientsPerNominal * patients
-            ? new Fault(FaultNumber.NominalPatientsFarOff,
+            ? new Fault(HospitalFaults.NominalPatientsFarOff,
                 $"nominal-patients = {NominalPatients} is more than {MostPatientsPerNominal} times off the patients "
                     + "that the data holds.",
                 "nominal-patients", "Write a rounded figure that is nearer to the truth: it is public.")
@@ -87,7 +89,7 @@ public sealed record HospitalPolicy(
             yield return Contradiction(
                 "delta-per-job", "A job may spend more than all jobs together.", "delta-lifetime");
         if (Lifetime.Delta * NominalPatients > 0.1)
-            yield return new Fault(FaultNumber.DeltaOutOfRange,
+            yield return new Fault(PrivacyFaults.DeltaOutOfRange,
                 $"delta-lifetime = {NumberText.Of(Lifetime.Delta)} is too much for {NominalPatients} patients: "
                     + "one could be published whole.",
                 "delta-lifetime",
@@ -97,11 +99,11 @@ public sealed record HospitalPolicy(
             yield return Contradiction(
                 "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
         if (WithoutNoise == WithoutNoise.Refuse && Modes.IsEmpty)
-            yield return new Fault(FaultNumber.PolicyContradicts,
+            yield return new Fault(HospitalFaults.PolicyContradicts,
                 "Jobs without noise are refused, and no mode with noise is allowed: every job is refused.",
                 "modes", "Allow a mode, for example [patient-local].");
     }
 
     private static Fault Contradiction(string key, string what, string limit) =>
-        new(FaultNumber.PolicyContradicts, what, key, $"Set {key} to at most {limit}.");
+        new(HospitalFaults.PolicyContradicts, what, key, $"Set {key} to at most {limit}.");
 }

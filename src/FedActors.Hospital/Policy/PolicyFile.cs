@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Hospital.Policy;
 
@@ -23,15 +26,15 @@ public static class PolicyFile
     public static HospitalPolicy Read(string path)
     {
         if (!File.Exists(path))
-            throw new FaultException(new Fault(FaultNumber.PolicyMissing, $"There is no policy file '{path}'.",
+            throw new FaultException(new Fault(PrivacyFaults.PolicyMissing, $"There is no policy file '{path}'.",
                 path, "Give the path of a policy file. hocon/policy.conf shows every key."));
         var faults = new List<Fault>();
-        var text = HoconStructure.ReadFile(path, FaultNumber.PolicyMissing, "Check that this user may read the file.");
+        var text = HoconStructure.ReadFile(path, PrivacyFaults.PolicyMissing, "Check that this user may read the file.");
         var config = JobFile.Parse(text, path).WithFallback(Reference.Policy);
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);
         if (reader.Has("privacy-required"))
-            reader.Report(FaultNumber.UnknownKey, "The key 'privacy-required' is now 'without-noise'.",
+            reader.Report(InputFaults.UnknownKey, "The key 'privacy-required' is now 'without-noise'.",
                 "privacy-required",
                 "Instead of on, write without-noise = refuse. Instead of off, write same-hospitals or any-hospitals.");
         var policy = Read(reader);
@@ -49,7 +52,7 @@ public static class PolicyFile
     {
         var scope = reader.Text("scope");
         if (scope.Length > 200 || (scope.Length > 0 && string.IsNullOrWhiteSpace(scope)))
-            reader.Report(FaultNumber.ValueOutOfRange, "The scope is blank or too long.",
+            reader.Report(InputFaults.ValueOutOfRange, "The scope is blank or too long.",
                 "scope", "Use 1 to 200 characters.");
         var lifetime = Budget(reader, "epsilon-lifetime", "delta-lifetime");
         var isRenyi = reader.OneOf("composition", ["basic", "renyi"]) == "renyi";
@@ -106,7 +109,7 @@ public static class PolicyFile
                 values.Add(value);
             else
                 reader.Report(
-                    FaultNumber.UnknownName,
+                    InputFaults.UnknownName,
                         $"'{name}' is not an accepted value.", key,
                             $"Accepted values: {string.Join(", ", names.Keys)}.");
         return [.. values.Distinct().Order()];
@@ -119,7 +122,7 @@ public static class PolicyFile
             if (Digest.TryParse(text, out var hash))
                 hashes.Add(hash);
             else
-                reader.Report(FaultNumber.ValueOutOfRange, $"'{text}' is not a SHA-256.", key, fix);
+                reader.Report(InputFaults.ValueOutOfRange, $"'{text}' is not a SHA-256.", key, fix);
         return hashes.ToImmutable();
     }
 

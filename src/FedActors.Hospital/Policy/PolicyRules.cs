@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
+using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
@@ -35,7 +38,7 @@ public static class PolicyRules
     public static ImmutableArray<RuleVerdict> Check(UpdateLimits limits, AnalysisRun job)
     {
         var count = job.Job.MinimumCount;
-        var hidden = RuleVerdict.Judge("minimum-count", count >= limits.MinimumCount, FaultNumber.CountBelowPolicy,
+        var hidden = RuleVerdict.Judge("minimum-count", count >= limits.MinimumCount, HospitalFaults.CountBelowPolicy,
             $"minimum-count {count}", $"at least {limits.MinimumCount}");
         RuleVerdict[] rows = job.Limits.CanHoldRows ? [CheckRows(limits, job.Limits)] : [];
         return [.. rows, .. limits.Training.Check(job.Model), hidden];
@@ -62,7 +65,7 @@ public static class PolicyRules
     /// true number, because the hub could find that number by trying different caps.</summary>
     /// <param name="cap">Null for sums that cap nobody.</param>
     public static RuleVerdict CheckWeight(HospitalPolicy policy, int? cap) => RuleVerdict.Judge(
-        "nominal-patients", cap is null || policy.NominalPatients <= cap, FaultNumber.ValueOutOfRange,
+        "nominal-patients", cap is null || policy.NominalPatients <= cap, InputFaults.ValueOutOfRange,
         cap is null ? "no weight-cap" : $"weight-cap {cap}", $"a weight-cap of at least {policy.NominalPatients}");
 
     /// <summary>The rule about jobs without noise. A hospital without a policy file has the rule too.</summary>
@@ -76,7 +79,7 @@ public static class PolicyRules
             _ => throw new ArgumentOutOfRangeException(nameof(rule), rule, "Unknown rule for jobs without noise."),
         };
         var holds = rule != WithoutNoise.Refuse;
-        return RuleVerdict.Judge("without-noise", holds, FaultNumber.ModeNotAllowed, "mode off", allowed);
+        return RuleVerdict.Judge("without-noise", holds, PrivacyFaults.ModeNotAllowed, "mode off", allowed);
     }
 
     /// <summary>Whether the hospital allows the size of an analysis: the first rule that it breaks, or else the rule
@@ -84,10 +87,10 @@ public static class PolicyRules
     public static RuleVerdict CheckSize(UpdateLimits limits, Disclosure analysis)
     {
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
-            return RuleVerdict.Judge("patients-per-coefficient", holds: false, FaultNumber.TableTooLarge,
+            return RuleVerdict.Judge("patients-per-coefficient", holds: false, AnalysisFaults.TableTooLarge,
                 $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
                 $"at least {limits.PatientsPerCoefficient}");
-        return RuleVerdict.Judge("maximum-cells", analysis.MostCells <= limits.MaximumCells, FaultNumber.TableTooLarge,
+        return RuleVerdict.Judge("maximum-cells", analysis.MostCells <= limits.MaximumCells, AnalysisFaults.TableTooLarge,
             $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
     }
 
@@ -138,7 +141,7 @@ public static class PolicyRules
     {
         var rounds = Math.Max(1, job.Model?.Rounds ?? 1);
         yield return Check(policy.WithoutNoise);
-        yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds, FaultNumber.RoundsAbovePolicy,
+        yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds, HospitalFaults.RoundsAbovePolicy,
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");
     }
 
@@ -146,16 +149,16 @@ public static class PolicyRules
     {
         var privacy = job.Job.Privacy;
         var modes = string.Join(" or ", policy.Modes.Select(mode => EnumText.Of(mode)));
-        yield return RuleVerdict.Judge("modes", policy.Modes.Contains(privacy.Mode), FaultNumber.ModeNotAllowed,
+        yield return RuleVerdict.Judge("modes", policy.Modes.Contains(privacy.Mode), PrivacyFaults.ModeNotAllowed,
             EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
 
         // The cost is rounded up, so that a refusal always shows a cost above the limit.
         var cost = job.Price(invited);
         var limit = policy.PerJob;
         yield return RuleVerdict.Judge("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
-            FaultNumber.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
+            HospitalFaults.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
             $"at most {RuleVerdict.Write(limit.Epsilon)}");
-        yield return RuleVerdict.Judge("delta-per-job", cost.Delta <= limit.Delta, FaultNumber.JobBudgetAbovePolicy,
+        yield return RuleVerdict.Judge("delta-per-job", cost.Delta <= limit.Delta, HospitalFaults.JobBudgetAbovePolicy,
             $"delta {NumberText.Above(cost.Delta, 6)}", $"at most {RuleVerdict.Write(limit.Delta)}");
 
         // A later step is refused now, before the earlier ones have spent their budget.
@@ -168,9 +171,9 @@ public static class PolicyRules
 
         var survivors = privacy.SurvivorsOf(invited ?? 0);
         yield return RuleVerdict.Judge("minimum-survivors", survivors >= policy.MinimumSurvivors,
-            FaultNumber.SurvivorsBelowPolicy, $"{survivors} survivors", $"at least {policy.MinimumSurvivors}");
+            HospitalFaults.SurvivorsBelowPolicy, $"{survivors} survivors", $"at least {policy.MinimumSurvivors}");
         yield return RuleVerdict.Judge("assumed-colluders", privacy.AssumedColluders >= policy.AssumedColluders,
-            FaultNumber.SurvivorsBelowPolicy, $"{privacy.AssumedColluders} assumed to collude",
+            HospitalFaults.SurvivorsBelowPolicy, $"{privacy.AssumedColluders} assumed to collude",
             $"at least {policy.AssumedColluders}");
     }
 
@@ -179,23 +182,23 @@ public static class PolicyRules
     {
         var multiplier = prices.Min(terms => StepNoise.ReadMultiplier(terms.Release));
         yield return RuleVerdict.Judge("minimum-noise-multiplier", multiplier >= policy.MinimumNoiseMultiplier,
-            FaultNumber.NoiseBelowPolicy, $"noise {RuleVerdict.Write(multiplier)}",
+            HospitalFaults.NoiseBelowPolicy, $"noise {RuleVerdict.Write(multiplier)}",
             $"at least {RuleVerdict.Write(policy.MinimumNoiseMultiplier)}");
 
         var rate = steps.Max(noise => noise.Privacy.SamplingRate);
         yield return RuleVerdict.Judge("maximum-sampling-rate", rate <= policy.MaximumSamplingRate,
-            FaultNumber.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
+            HospitalFaults.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
             $"at most {RuleVerdict.Write(policy.MaximumSamplingRate)}");
 
         var releases = prices.Max(terms => terms.Releases);
         yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
-            FaultNumber.RoundsAbovePolicy, $"{releases} rounds, spare ones included", $"at most {policy.MaximumRounds}");
+            HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included", $"at most {policy.MaximumRounds}");
     }
 
     private static RuleVerdict CheckCohort(HospitalPolicy policy, Quorum quorum, int? invited)
     {
         var hospitals = Math.Min(quorum.CountLeast(invited ?? 0), invited ?? int.MaxValue);
-        return RuleVerdict.Judge("minimum-cohort", hospitals >= policy.MinimumCohort, FaultNumber.CohortBelowPolicy,
+        return RuleVerdict.Judge("minimum-cohort", hospitals >= policy.MinimumCohort, PrivacyFaults.CohortBelowPolicy,
             $"rounds with {hospitals} hospitals", $"at least {policy.MinimumCohort}");
     }
 
@@ -203,6 +206,6 @@ public static class PolicyRules
     {
         var asked = patients > 0 ? $"{patients} patients in all" : "no number of patients (job.patients)";
         return RuleVerdict.Judge("minimum-patients", patients >= policy.MinimumPatients,
-            FaultNumber.PatientsBelowPolicy, asked, $"at least {policy.MinimumPatients}");
+            HospitalFaults.PatientsBelowPolicy, asked, $"at least {policy.MinimumPatients}");
     }
 }

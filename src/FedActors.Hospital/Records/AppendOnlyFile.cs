@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

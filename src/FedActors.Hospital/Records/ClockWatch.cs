@@ -1,6 +1,6 @@
 using System.Text.Json;
-using FedActors.Actors.Storage;
-using FedActors.Core.Hospital;
+using FedActors.Hospital.Agent;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 

@@ -1,8 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 
@@ -44,11 +46,11 @@ public static class HoldoutKeyFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(FaultNumber.HoldoutKeyMissing,
+            throw new FaultException(new Fault(HospitalFaults.HoldoutKeyMissing,
                 "The hospital's holdout key cannot be read.",
                 path, "Check that the user that runs the node may read the file."));
         }
-        throw new FaultException(new Fault(FaultNumber.HoldoutKeyMissing,
+        throw new FaultException(new Fault(HospitalFaults.HoldoutKeyMissing,
             "The file does not hold a holdout key.", path, "Restore the file from the backup of the ledger."));
     }
 }

@@ -1,9 +1,10 @@
 using System.Text.Json;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Data;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 
@@ -88,7 +89,7 @@ public sealed class HospitalPatients
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
                 folder, "Set node.data to a folder that this user may write."));
         }
@@ -120,7 +121,7 @@ public sealed class HospitalPatients
             : "Restore the file from its backup. If these patients never had a key, or it is lost for good, run "
                 + $"'fedactors privacy holdout-key --file {file}'{forget}.");
 
-        FaultException Missing(string what, string fix) => new(new Fault(FaultNumber.HoldoutKeyMissing,
+        FaultException Missing(string what, string fix) => new(new Fault(HospitalFaults.HoldoutKeyMissing,
             $"{what} With another key, the hospital would train on patients that earlier "
                 + "models were tested on.", file, fix));
     }

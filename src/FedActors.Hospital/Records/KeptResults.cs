@@ -1,6 +1,6 @@
 using System.Text.Json;
-using FedActors.Actors.Storage;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 

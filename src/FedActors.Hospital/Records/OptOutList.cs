@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Data.Faults;
+using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 
@@ -31,7 +32,7 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(FaultNumber.OptOutsUnusable,
+            throw new FaultException(new Fault(DataFaults.OptOutsUnusable,
                 "The list of patients who have opted out cannot be read.", file!,
                 "Write one id on each line. The file may be empty, but it must exist."));
         }
@@ -42,7 +43,7 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
     {
         try
         {
-            return Read(node).Hash == approval.OptOuts ? null : new Fault(FaultNumber.OptOutsUnusable,
+            return Read(node).Hash == approval.OptOuts ? null : new Fault(DataFaults.OptOutsUnusable,
                 "The list of opt-outs has changed since the snapshot. The study's jobs still read the former patients.",
                 "",
                 $"To apply the list, run 'fedactors study renew {approval.Study} --config {node.File}'.");

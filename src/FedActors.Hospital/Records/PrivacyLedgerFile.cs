@@ -1,7 +1,9 @@
-using FedActors.Actors.Storage;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

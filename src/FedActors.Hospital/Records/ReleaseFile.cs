@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Records;
 
@@ -92,12 +92,12 @@ public sealed class ReleaseFile : IReleaseRecord
     // A node begins its record at each start.
     private bool HasNodeRun() => File.Exists(Path.Combine(_folder, "state.db"));
 
-    private FaultException Damaged(string what) => new(ExitCode.VerificationFailed, new Fault(
-        FaultNumber.ReleaseRecordDamaged, $"The release record is damaged. {what}", LinesPath,
+    private FaultException Damaged(string what) => new(new Fault(
+        HospitalFaults.ReleaseRecordDamaged, $"The release record is damaged. {what}", LinesPath,
         "Tell the data officer, and compare the record with a backup. To begin a new record, move releases.jsonl and "
             + "releases.head to an archive. The node needs no restart."));
 
-    private FaultException Unavailable(string verb, Exception cause) => new(ExitCode.Failed, new Fault(
-        FaultNumber.ReleaseNotRecorded, $"The release record cannot be {verb}: {cause.Message.TrimEnd('.')}.",
+    private FaultException Unavailable(string verb, Exception cause) => new(new Fault(
+        HospitalFaults.ReleaseNotRecorded, $"The release record cannot be {verb}: {cause.Message.TrimEnd('.')}.",
         LinesPath, "Free some disk space, and check that this user may use the node's data folder."));
 }

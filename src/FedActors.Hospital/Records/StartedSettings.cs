@@ -1,6 +1,6 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 

@@ -1,7 +1,9 @@
 using System.Text.Json;
-using FedActors.Actors.Storage;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
 
@@ -55,7 +57,7 @@ public sealed class StudyBookFile : IStoredBook
     public StudyBook ReadOrThrow()
     {
         var book = Read();
-        return book.Damage is null ? book : throw new FaultException(ExitCode.Failed, book.Damage);
+        return book.Damage is null ? book : throw new FaultException(book.Damage);
     }
 
     public void Write(Func<StudyBook, StudyEvent?> decide)
@@ -78,11 +80,11 @@ public sealed class StudyBookFile : IStoredBook
         }
         catch (InvalidDataException e)
         {
-            throw new FaultException(ExitCode.Failed, DescribeDamage(e.Message));
+            throw new FaultException(DescribeDamage(e.Message));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.StudyBookUnusable,
+            throw new FaultException(new Fault(HospitalFaults.StudyBookUnusable,
                 $"The decision cannot be written: {e.Message.TrimEnd('.')}.", _folder,
                 "Run the command as the user that runs the node. Check the free space on this disk."));
         }
@@ -148,6 +150,6 @@ public sealed class StudyBookFile : IStoredBook
 
     private Fault DescribeDamage(string what) => Describe(what, "Restore it from a backup.");
 
-    private Fault Describe(string what, string fix) => new(FaultNumber.StudyBookUnusable,
+    private Fault Describe(string what, string fix) => new(HospitalFaults.StudyBookUnusable,
         $"The book of studies cannot be read, so nothing leaves this hospital. {what}", _file.LinesPath, fix);
 }

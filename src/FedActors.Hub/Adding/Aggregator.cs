@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Core.Machines;
+using FedActors.Protocol.Machines;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Adding;
 

@@ -3,9 +3,10 @@ using System.Data.Common;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using static FedActors.Core.Hub.BlobProtocol;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
+using static FedActors.Hub.Adding.BlobProtocol;
 
 namespace FedActors.Hub.Adding;
 

@@ -1,8 +1,7 @@
 using Akka.Actor;
-using FedActors.Actors.Storage;
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Adding;
 

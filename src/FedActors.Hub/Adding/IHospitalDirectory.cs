@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Adding;
 

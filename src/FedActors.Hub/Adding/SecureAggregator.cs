@@ -1,6 +1,4 @@
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Core.Hub;
 
 namespace FedActors.Hub.Adding;
 

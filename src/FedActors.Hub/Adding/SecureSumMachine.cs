@@ -119,7 +119,7 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
         catch (InvalidOperationException)
         {
             // The session in the journal used other keys. The hub lost those keys when it restarted.
-            Effects.Send(Peer.Parent, new SupervisionProtocol.SumRefused(_task.Id, FaultNumber.SecaggSecretsLost,
+            Effects.Send(Peer.Parent, new SupervisionProtocol.SumRefused(_task.Id, SumFaults.SecaggSecretsLost,
                 "The session's keys were lost when the hub restarted."));
             return;
         }
@@ -381,7 +381,7 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
     {
         var conflict = _differing.Count > 0;
         if (_ahead is { } ahead && !conflict)
-            return new SupervisionProtocol.SumRefused(_task.Id, FaultNumber.SecaggLedgerBehind,
+            return new SupervisionProtocol.SumRefused(_task.Id, SumFaults.SecaggLedgerBehind,
                 $"The privacy ledger of {ahead.Hospital} lacks record {ahead.Head.Sequence}, which this hospital "
                 + "signed. The ledger was restored, replaced or lost. The other hospitals mask no updates with this "
                 + "hospital until its operator runs 'fedactors privacy reconcile'.");

@@ -175,7 +175,7 @@ public static class SupervisionProtocol
     /// or too few hospitals are left to open it.</summary>
     public sealed record SumRefused(RoundId Id, FaultNumber Number, string Reason) : IControlMessage
     {
-        public bool IsValid() => RoundId.IsValid(Id) && Enum.IsDefined(Number) && Reason is not null;
+        public bool IsValid() => RoundId.IsValid(Id) && Number.IsValid() && Reason is not null;
     }
 
     /// <summary>Aggregator → supervisor. The aggregator's node cannot be reached. Another aggregator continues from the

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Api;
-using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -15,7 +16,7 @@ internal static class AuditCommands
     {
         Digest link = default;
         if (request.Link is not null && !Digest.TryParse(request.Link, out link))
-            throw new FaultException(new Fault(FaultNumber.Usage, $"'{request.Link}' is not a link.", "--link",
+            throw new FaultException(new Fault(InputFaults.Usage, $"'{request.Link}' is not a link.", "--link",
                 "Write the 64 hex digits that 'audit verify' printed."));
         var chosen = await hub.JobAsync(request.Job, cancel);
         var audits = new List<JobAudit>();
@@ -26,13 +27,13 @@ internal static class AuditCommands
                 audits.Add(await AuditJobAsync(hub, job.Job.Name, cancel));
             }
             // A job that waits for its approvals has no journal yet.
-            catch (FaultException e) when (e.Faults[0].Number == FaultNumber.NothingCommitted && request.Job is null)
+            catch (FaultException e) when (e.Faults[0].Number == HubFaults.NothingCommitted && request.Job is null)
             {
             }
         }
         if (audits.Count == 0)
-            throw new FaultException(ExitCode.NotReady, new Fault(
-                FaultNumber.NothingCommitted, "No job has begun yet.", "", "Try again after a job has started."));
+            throw new FaultException(new Fault(
+                HubFaults.NothingCommitted, "No job has begun yet.", "", "Try again after a job has started."));
         var main = audits.Find(audit => audit.Job == chosen.Job.Name) ?? audits[^1];
         if (request.Link is not null)
             main = audits.Find(audit => audit.Links.Contains(link)) ?? throw DescribeMissingLink(request);
@@ -63,8 +64,8 @@ internal static class AuditCommands
             ? "No job's journal contains this link."
             : $"The journal of job '{request.Job}' does not contain this link.";
         var owner = request.Job is null ? "hub" : "job";
-        return new FaultException(ExitCode.VerificationFailed, new Fault(
-            FaultNumber.JournalAltered, what, request.Link!,
+        return new FaultException(new Fault(
+            HubFaults.JournalAltered, what, request.Link!,
             $"Either the journal was altered after the link was printed, or the link belongs to another {owner}. "
                 + "Compare the journal with a backup."));
     }

@@ -1,5 +1,5 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Api;
 

@@ -3,12 +3,13 @@ using System.Data.Common;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Hub.Api;
 
@@ -40,7 +41,7 @@ public static class CommandGuard
         if (FindRefusal(hub, action) is { } refusal)
         {
             await AddAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
-            throw new FaultException(ExitCode.Refused, refusal);
+            throw new FaultException(refusal);
         }
         if (action.IsJournaled)
             await AddAsync(hub, entry);
@@ -102,7 +103,7 @@ public static class CommandGuard
         catch (Exception e) when (e is DbException or TimeoutException)
         {
             var trouble = hub.Storage();
-            throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.HubNotReady,
+            throw new FaultException(new Fault(JobFaults.HubNotReady,
                 $"The hub does not answer. {trouble?.What ?? "Its database cannot be used."}", "node.storage",
                 trouble?.Fix ?? "Check that the database runs and has free space. Then try again."));
         }
@@ -112,7 +113,7 @@ public static class CommandGuard
     {
         var caller = hub.Caller;
         if (!action.Roles.Contains(caller.Role))
-            return new Fault(FaultNumber.RoleRefused,
+            return new Fault(HubFaults.RoleRefused,
                 $"The role {Names.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
                 $"Use the identity of a person with one of these roles: {ListRoles(action)}.");
         // An expired file may still name a revoked person. People can then only help to replace the file.
@@ -126,9 +127,9 @@ public static class CommandGuard
     // If the hub did not answer in time, a change may still take effect. Its entry stays "begun".
     private static bool IsOutcome(FaultException refused, HubAction action)
     {
-        if (refused.Faults[0].Number == FaultNumber.NodeNotLeading)
+        if (refused.Faults[0].Number == HubFaults.NodeNotLeading)
             return action.IsJournaled;
-        return refused.Faults[0].Number != FaultNumber.HubNotReady;
+        return refused.Faults[0].Number != JobFaults.HubNotReady;
     }
 
     // A person who floods the trail gets one last entry, and then only refusals until the hour ends.
@@ -142,7 +143,7 @@ public static class CommandGuard
         }
         if (count == PersonQuota.MostEntriesInHour + 1)
             await WriteAsync(hub, entry with { Outcome = $"refused {fault.Code}" });
-        throw new FaultException(ExitCode.Refused, fault);
+        throw new FaultException(fault);
     }
 
     private static async Task WriteAsync(OperatorHub hub, TrailEntry entry)

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Api;
 

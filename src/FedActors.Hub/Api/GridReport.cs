@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Api;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
-using static FedActors.Actors.Api.RoundGrid;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Api;
+using static FedActors.Runtime.Api.RoundGrid;
 
 namespace FedActors.Hub.Api;
 

@@ -1,13 +1,15 @@
 using System.Globalization;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
 using FedActors.Core.Studies;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
-using static FedActors.Actors.Operations.Palette.Replies;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Hocon;
+using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Hub.Api.Replies;
 
 namespace FedActors.Hub.Api;
 
@@ -51,7 +53,7 @@ public static class JobCommands
         {
             var job = await hub.JobAsync(name, cancel);
             if (job.Stage == JobStage.Failed)
-                throw new FaultException(Describe(job, "").ChooseExitCode(), new Fault(FaultNumber.JobFailed,
+                throw new FaultException(Describe(job, "").ChooseExitCode(), new Fault(JobFaults.JobFailed,
                     $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
                     "Correct the cause. Then submit the job again, under another name if the message asks for one."));
             if (job.Stage != JobStage.Waiting)

@@ -1,11 +1,18 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Actors.Api;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -32,7 +39,7 @@ public static class JobResults
         // Only the hub knows how another job ended.
         if (job.Plan?.StartFrom is { } name
             && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier)
-            return result?.Warn(FaultNumber.JobNotDone,
+            return result?.Warn(HubFaults.JobNotDone,
                 $"This job starts from the model of job {name}, which is not done. "
                     + $"Its stage: {JobCommands.Word(earlier.Stage)}.");
         return result;
@@ -46,7 +53,7 @@ public static class JobResults
         name = job.Job.Name;
         var result = await DescribeForExportAsync(hub, job, (await hub.RecordsAsync(name, cancel)).Committed, cancel);
         if (result is { Model: null, WeightsSha256: null })
-            throw new FaultException(new Fault(FaultNumber.NothingCommitted, $"Job '{name}' trains no model.", name,
+            throw new FaultException(new Fault(HubFaults.NothingCommitted, $"Job '{name}' trains no model.", name,
                 "'job export' gives its result."));
         var model = await hub.ModelAsync(job, cancel);
         // While the job runs, the newest model may belong to a later round than the records above.
@@ -92,7 +99,7 @@ public static class JobResults
     }
 
     private static JobResult WarnNotDone(JobResult result, SchedulerProtocol.JobView job, RoundRecord round) =>
-        (result with { WeightsSha256 = $"{round.Model}" }).Warn(FaultNumber.JobNotDone,
+        (result with { WeightsSha256 = $"{round.Model}" }).Warn(HubFaults.JobNotDone,
             $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
                 + $"Stage of the job: {JobCommands.Word(job.Stage)}.");
 
@@ -101,7 +108,7 @@ public static class JobResults
     {
         var name = job.Job.Name;
         return await DescribeAsync(hub, job, rounds, cancel)
-            ?? throw new FaultException(ExitCode.NotReady, new Fault(FaultNumber.NothingCommitted,
+            ?? throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{name}' has no model yet.", name, job.Stage.IsOver()
                     ? "The job ended before it had a model. 'job show' says why."
                     : "Wait until the job has committed a round."));

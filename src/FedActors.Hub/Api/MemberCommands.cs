@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -78,12 +80,12 @@ internal static class MemberCommands
             text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var day))
             return day;
         throw new FaultException(new Fault(
-            FaultNumber.Usage, $"'{PeerText.Safe(text)}' is not a day.", "--since", "Write, for example, 2027-01-31."));
+            InputFaults.Usage, $"'{PeerText.Safe(text)}' is not a day.", "--since", "Write, for example, 2027-01-31."));
     }
 
     private static string Day(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 
     private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(
-        ExitCode.NotReady, new Fault(FaultNumber.NodeNotLeading, "This node cannot answer for the hub.", "",
+        new Fault(HubFaults.NodeNotLeading, "This node cannot answer for the hub.", "",
             "Run the command at a node with the role coordinator. 'cluster show' lists the nodes."));
 }

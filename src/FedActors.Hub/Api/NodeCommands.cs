@@ -1,9 +1,10 @@
-using FedActors.Actors.Api;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
-using static FedActors.Actors.Operations.Palette.Replies;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Api;
+using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Hub.Api.Replies;
 
 namespace FedActors.Hub.Api;
 
@@ -25,7 +26,7 @@ internal static class NodeCommands
     {
         var view = await hub.CurrentViewAsync(cancel);
         var one = view.Hospitals.FirstOrDefault(known => known.Hospital.ToString() == request.Name)
-            ?? throw new FaultException(new Fault(FaultNumber.UnknownHospital,
+            ?? throw new FaultException(new Fault(JobFaults.UnknownHospital,
                 $"There is no hospital named '{request.Name}'.",
                 "", $"The hospitals are: {string.Join(", ", view.Hospitals.Select(known => known.Hospital))}."));
         var document = Describe(one);

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Api;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Hub.Api;
 
@@ -72,7 +72,7 @@ public abstract record OperatorCommand(
             return word;
         if (int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
             return number;
-        throw new FaultException(new Fault(FaultNumber.Usage,
+        throw new FaultException(new Fault(InputFaults.Usage,
             $"The {argument.Name} must be a whole number, not '{word}'.", "command line", $"Example: {Example}."));
     }
 }

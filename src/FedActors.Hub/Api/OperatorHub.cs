@@ -3,14 +3,19 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Akka.Actor;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Cluster;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Api;
 
@@ -70,7 +75,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         {
             return await CurrentViewAsync(cancel);
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.HubNotReady && _last.View is not null)
+        catch (FaultException e) when (e.Faults[0].Number == JobFaults.HubNotReady && _last.View is not null)
         {
             return Restrict(_last.View);
         }
@@ -98,7 +103,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         // The hub hears of an approval only when it asks the hospitals.
         await AskAsync<SchedulerProtocol.Studies>(new SchedulerProtocol.StudiesWanted(), cancel);
         job = ChooseJob((await ViewAsync(cancel)).Jobs, job.Job.Name);
-        return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(ExitCode.Refused, closed) : job;
+        return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(closed) : job;
     }
 
     /// <summary>Reads a new study or job before the scheduler gets it, so that the scheduler never waits for a long
@@ -189,7 +194,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Patience, cancel);
 
     private static FaultException RefuseWeights(string what) => new(new Fault(
-        FaultNumber.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
+        HubFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
 
     // A person's costly commands of one kind run one after the other. So she cannot take all processors or much disk.
     private async Task TakeTurnAsync(string kind, Func<Task> work, CancellationToken cancel)
@@ -212,7 +217,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             ? FindJob(jobs, name)
             : jobs.FirstOrDefault(job => job.Stage == JobStage.Running)
                 ?? jobs.FirstOrDefault(job => !job.Stage.IsOver()) ?? jobs.LastOrDefault();
-        return found ?? throw new FaultException(new Fault(FaultNumber.UnknownJob,
+        return found ?? throw new FaultException(new Fault(JobFaults.UnknownJob,
             name is null ? "There is no job." : $"There is no job named '{name}'.", "",
             jobs.IsEmpty ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
                 : $"The jobs are: {string.Join(", ", jobs.Select(job => job.Job.Name))}."));
@@ -223,7 +228,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         if (jobs.FirstOrDefault(job => job.Job.Name == name) is { } named)
             return named;
         var alike = jobs.Where(job => job.Job.Name.Split('.', 2)[^1] == name).ToList();
-        return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(FaultNumber.UnknownJob,
+        return alike.Count <= 1 ? alike.FirstOrDefault() : throw new FaultException(new Fault(JobFaults.UnknownJob,
             $"Several studies have a job '{name}'.", "",
             $"Write one of: {string.Join(", ", alike.Select(job => job.Job.Name))}."));
     }
@@ -256,11 +261,11 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         return answer switch
         {
             HubLeader.NotLeading { IsBeginning: true } => throw NotReady(),
-            HubLeader.NotLeading => throw new FaultException(ExitCode.NotReady, NotLeading()),
-            BlobProtocol.Missing missing => throw new FaultException(ExitCode.VerificationFailed, new Fault(
-                FaultNumber.BlobDamaged, $"The model {missing.Name} is missing or damaged.",
+            HubLeader.NotLeading => throw new FaultException(NotLeading()),
+            BlobProtocol.Missing missing => throw new FaultException(new Fault(
+                FileFaults.BlobDamaged, $"The model {missing.Name} is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
-            BlobProtocol.Failed failed => throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.JournalFailed,
+            BlobProtocol.Failed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
                 $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
             SchedulerProtocol.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
             T wanted => wanted,
@@ -269,17 +274,17 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     private FaultException NotReady() => new(ExitCode.NotReady, Storage() is { } trouble
-        ? new Fault(FaultNumber.HubNotReady, $"The hub does not answer. {trouble.What}", trouble.Where, trouble.Fix)
-        : new Fault(FaultNumber.HubNotReady, "The hub does not answer.", "",
+        ? new Fault(JobFaults.HubNotReady, $"The hub does not answer. {trouble.What}", trouble.Where, trouble.Fix)
+        : new Fault(JobFaults.HubNotReady, "The hub does not answer.", "",
             "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not "
                 + "help, read the hub's log."));
 
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
-        ? new Fault(FaultNumber.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
+        ? new Fault(HubFaults.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
             "Run the command on the leader's machine, or connect to it with "
                 + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
-        : new Fault(FaultNumber.NodeNotLeading, "The hub has no leader at the moment.", "",
+        : new Fault(HubFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
             "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
 
     // Two commands may write these values at the same time. Either value is correct.

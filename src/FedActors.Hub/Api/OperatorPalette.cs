@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Api;
-using FedActors.Core.Identity;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

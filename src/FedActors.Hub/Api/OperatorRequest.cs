@@ -1,7 +1,9 @@
 using System.Text;
 using System.Text.Json.Serialization;
-using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Hub.Api;
 

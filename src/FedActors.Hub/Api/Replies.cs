@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Api;
-using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Hub.Api;
 

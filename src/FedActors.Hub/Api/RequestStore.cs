@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Data.Common;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Api;
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using FedActors.Actors.Api;
-using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Api;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -39,7 +39,7 @@ internal static class RoundCommands
         var committed = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
         var round = request.Round;
         if (round < 1 || round > committed.Length)
-            throw new FaultException(new Fault(FaultNumber.RoundUnknown,
+            throw new FaultException(new Fault(HubFaults.RoundUnknown,
                 $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
@@ -61,7 +61,7 @@ internal static class RoundCommands
         var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
         var round = asked ?? open?.Id.Round ?? newest;
         if (asked is not null && (round < 1 || round > records.Committed.Length + 1))
-            throw new FaultException(new Fault(FaultNumber.RoundUnknown,
+            throw new FaultException(new Fault(HubFaults.RoundUnknown,
                 $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
                 $"The job has committed {records.Committed.Length} rounds. The next round is "
                     + $"{records.Committed.Length + 1}."));

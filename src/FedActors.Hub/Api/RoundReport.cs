@@ -1,14 +1,16 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Actors.Api;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Hub.Api;
 

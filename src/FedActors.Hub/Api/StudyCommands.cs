@@ -1,14 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -43,10 +45,10 @@ internal static class StudyCommands
             signed = null;
         }
         if (signed is null)
-            throw new FaultException(new Fault(FaultNumber.CommandNotUnderstood,
+            throw new FaultException(new Fault(HubFaults.CommandNotUnderstood,
                 "The signed request cannot be read.", "", "Use the same version of FedActors as the hub."));
         if (author(signed) != hub.Caller.Name)
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.SignerUnknown,
+            throw new FaultException(new Fault(JobFaults.SignerUnknown,
                 "Another person has signed this request.", hub.Caller.Name, "Only its author can send it."));
         return signed;
     }
@@ -70,8 +72,7 @@ internal static class StudyCommands
     {
         var studies = await AskStudiesAsync(hub, cancel);
         var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
-            ExitCode.Refused,
-            new Fault(FaultNumber.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
+            new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
         var plan = view.Study.Plan;
         var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Study == view.Study.Hash).ToList();
@@ -126,7 +127,7 @@ internal static class StudyCommands
     {
         var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
         if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
-            throw new FaultException(new Fault(FaultNumber.DatasetUnavailable,
+            throw new FaultException(new Fault(JobFaults.DatasetUnavailable,
                 $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
         var dictionary = DictionaryFile.Write(usual.Columns);
         var notes = others.Select(other => PeerText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "

@@ -1,11 +1,15 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Site;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

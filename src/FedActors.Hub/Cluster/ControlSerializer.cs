@@ -5,12 +5,12 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.Serialization;
 using System.Text;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using Hyperion;
-using static FedActors.Core.Rounds.SupervisionProtocol;
+using static FedActors.Hub.Adding.SupervisionProtocol;
 
 namespace FedActors.Hub.Cluster;
 

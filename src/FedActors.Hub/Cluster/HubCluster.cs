@@ -5,9 +5,11 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote.Transport.DotNetty;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Identity;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Member = Akka.Cluster.Member;
 
 namespace FedActors.Hub.Cluster;

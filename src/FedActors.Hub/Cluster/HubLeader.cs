@@ -2,14 +2,16 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Pattern;
 using Akka.Persistence;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Api;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

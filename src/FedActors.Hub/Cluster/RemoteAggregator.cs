@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Site;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 

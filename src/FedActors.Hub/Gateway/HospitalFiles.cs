@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Hub.Gateway;
 

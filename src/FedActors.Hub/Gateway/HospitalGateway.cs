@@ -2,9 +2,14 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Cluster;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;
 
@@ -118,7 +123,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         catch (Exception e)
         {
             Log(_errors, LogLevel.ErrorLevel, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
-                FaultNumber.Unexpected.Code(), message.GetType().Name,
+                OwnFaults.Unexpected.Code(), message.GetType().Name,
                 $"{(message as SessionProtocol.IQuestion)?.Hospital}", UnexpectedError.Locate(e));
             return true;
         }

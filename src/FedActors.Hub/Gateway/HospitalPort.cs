@@ -8,9 +8,11 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Membership;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -325,7 +327,7 @@ public sealed class HospitalPort : IAsyncDisposable
         catch (Exception e)
         {
             _log.Error("{Number}: an unexpected error ended a {Method} request of {Member}: {Place}",
-                FaultNumber.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
+                OwnFaults.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
             if (context.Response.HasStarted)
                 context.Abort();
             else

@@ -1,6 +1,7 @@
 using Akka.Actor;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,4 +1,4 @@
-using FedActors.Actors.Membership;
+using FedActors.Runtime.Membership;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Gateway;
 

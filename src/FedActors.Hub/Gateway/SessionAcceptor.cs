@@ -1,4 +1,5 @@
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Core.Hub;
-using FedActors.Core.Machines;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Rounds;
+using FedActors.Protocol.Machines;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Jobs;
 

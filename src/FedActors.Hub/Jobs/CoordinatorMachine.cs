@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -82,10 +83,10 @@ public sealed class CoordinatorMachine : StateMachine
                 _store.Receive(found.Name, found.Bytes);
                 break;
             case BlobProtocol.Missing missing:
-                Fail(FaultNumber.BlobDamaged, $"The model {missing.Name} is missing or damaged.");
+                Fail(FileFaults.BlobDamaged, $"The model {missing.Name} is missing or damaged.");
                 break;
             case BlobProtocol.Failed failed:
-                Fail(FaultNumber.JournalFailed, $"A model could not be saved: {failed.Reason}");
+                Fail(FileFaults.JournalFailed, $"A model could not be saved: {failed.Reason}");
                 break;
             case Signal.ChildFailed failed when sender == _attempt?.Supervisor && IsAwaited(_state.Next):
                 OnAttemptFailed(new SupervisionProtocol.RoundFailed(_state.Next, failed.Number, failed.Reason, []));
@@ -94,10 +95,10 @@ public sealed class CoordinatorMachine : StateMachine
                 OnChildStopped(sender);
                 break;
             case Signal.WriteFailed failed:
-                Fail(FaultNumber.JournalFailed, $"The journal refused a write: {failed.Reason}");
+                Fail(FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}");
                 break;
             case Signal.Crashed crashed:
-                Fail(FaultNumber.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
+                Fail(OwnFaults.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
                 break;
             default:
                 Answer(input, sender);
@@ -172,7 +173,7 @@ public sealed class CoordinatorMachine : StateMachine
         {
             // Hospitals forget a job that pauses. After its last round, they could then never sign the result.
             if (_job!.AbortReason is { } reason && !IsReadyToSign(_job))
-                Fail(FaultNumber.JobAborted, reason);
+                Fail(HubFaults.JobAborted, reason);
             else if (_job.Run.NextStep(_job.State) is { } step)
                 Open(_job, step);
             else
@@ -252,9 +253,9 @@ public sealed class CoordinatorMachine : StateMachine
         {
             var round = PlanAgain(_attempt.Round, ended);
             if (round.Code.Decode(ended.Residues.AsMemory(), ended.Survivors.Length) is not { } sum)
-                Reject(ended, FaultNumber.SecaggBadSum, "The open sum is inconsistent.");
+                Reject(ended, SumFaults.SecaggBadSum, "The open sum is inconsistent.");
             else if (round.FindShortage(sum) is { } shortage)
-                Reject(ended, FaultNumber.TooFewHospitals, shortage);
+                Reject(ended, HubFaults.TooFewHospitals, shortage);
             else
                 SaveNext(round, ended, sum);
         }
@@ -327,7 +328,7 @@ public sealed class CoordinatorMachine : StateMachine
         var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped);
         Effects.Send(_submitter, report with { Ledgers = failed.Ledgers, EndsJob = end is not null });
         if (_job.AbortReason is { } reason)
-            Fail(FaultNumber.JobAborted, reason);
+            Fail(HubFaults.JobAborted, reason);
         else if (end is not null)
             Fail(end);
         // The hub pauses briefly, then asks its hospitals again whether they approve the job.
@@ -409,7 +410,7 @@ public sealed class CoordinatorMachine : StateMachine
     {
         Effects.Send(_submitter, new JobProtocol.JobFailed(_name, fault));
         // Only a recovery can show which events the journal holds. The open attempt then continues.
-        if (fault.Number == FaultNumber.JournalFailed)
+        if (fault.Number == FileFaults.JournalFailed)
             Effects.Stop(Peer.Self);
         else
             Release();
@@ -447,7 +448,7 @@ public sealed class CoordinatorMachine : StateMachine
     {
         _children.Remove(child);
         if (child == _attempt?.Supervisor)
-            Fail(FaultNumber.JournalFailed, "The journal of the round cannot be read.");
+            Fail(FileFaults.JournalFailed, "The journal of the round cannot be read.");
         else if (_isDismissed && _children.Count == 0)
             Effects.Stop(Peer.Self);
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -70,7 +71,7 @@ public sealed record FederationState
 
     /// <summary>Whether the fault only interrupts a job. Only the hub itself can report such a fault.</summary>
     public static bool IsInterruption(FaultNumber number) =>
-        number is FaultNumber.JournalFailed or FaultNumber.JobAborted or FaultNumber.MembersChanged;
+        number.IsAnyOf(FileFaults.JournalFailed, HubFaults.JobAborted, HubFaults.MembersChanged);
 
     /// <summary>
     /// Commits a round whose model is durable. If the round is already committed, this agrees and writes nothing.

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Steps;
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
@@ -29,7 +31,7 @@ public abstract record Invitation
         var areEnough = cohort.Count(present.Contains) >= quorum.CountNeeded(cohort.Length);
         if (areEnough && quorum.Cohort.Require.All(present.Contains))
             return new Ready(cohort, NeedsAll: false);
-        return new Blocked(FaultNumber.TooFewHospitals,
+        return new Blocked(HubFaults.TooFewHospitals,
             $"The next round needs {Needed(quorum, cohort.Length)}. {present.Count} of {members.Length} can take part "
                 + $"now. Not there: {NameAbsent(members, absence)}.");
     }
@@ -41,7 +43,7 @@ public abstract record Invitation
     {
         if (NameAbsent(members, absence) is { Length: > 0 } absent)
             return new Blocked(
-                FaultNumber.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
+                HubFaults.HospitalRequired, $"An exact job needs all of its hospitals. Not there: {absent}.");
         return Invite(quorum.NeedingAll(members), Lottery.None, members, absence);
     }
 
@@ -52,8 +54,8 @@ public abstract record Invitation
     {
         if (NameAbsent(study, absence) is not { Length: > 0 } absent)
             return new Ready(study, NeedsAll: true);
-        return new Blocked(FaultNumber.SameHospitalsOnly,
-            $"{FaultNumber.SameHospitalsOnly.Code()}: Without noise, every sum must hold all hospitals of the study. "
+        return new Blocked(JobFaults.SameHospitalsOnly,
+            $"{JobFaults.SameHospitalsOnly.Code()}: Without noise, every sum must hold all hospitals of the study. "
                 + $"Not there: {absent}.");
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -30,19 +31,20 @@ public static class JobEnd
 
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
         if (AreNeeded(ahead, round))
-            return new Fault(FaultNumber.HubBehind,
+            return new Fault(HubFaults.HubBehind,
                 $"{place} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "", AdviseNewName(round.Run, failed.Id));
 
-        if (failed.Number != FaultNumber.JournalFailed && attempts < rules.Attempts)
+        if (failed.Number != FileFaults.JournalFailed && attempts < rules.Attempts)
             return null;
-        var key = failed.Number switch
-        {
-            FaultNumber.TooFewHospitals => "job.cohort.minimum",
-            FaultNumber.HospitalRequired => "job.cohort.require",
-            _ => "",
-        };
-        return new Fault(failed.Number, $"{place} {failed.Reason}", key, Again);
+        return new Fault(failed.Number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
+    }
+
+    private static string FindKey(FaultNumber number)
+    {
+        if (number == HubFaults.TooFewHospitals)
+            return "job.cohort.minimum";
+        return number == HubFaults.HospitalRequired ? "job.cohort.require" : "";
     }
 
     // Whether the round can have no sum without these hospitals.

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -125,7 +126,7 @@ public sealed record RoundState
     /// <param name="needed">Hospitals that the sum must hold.</param>
     public Decision<RoundEvent> DecideUnready(ImmutableArray<HospitalId> ready, int needed, DateTimeOffset now)
     {
-        var shortage = ShortOf(ready) ?? (FaultNumber.TooFewHospitals,
+        var shortage = ShortOf(ready) ?? (HubFaults.TooFewHospitals,
             $"Too few hospitals are ready: {ready.Length}, where the round needs {needed}.");
         return Decision<RoundEvent>.Accept(Aborted(now, shortage, Missing(ready)));
     }
@@ -234,11 +235,11 @@ public sealed record RoundState
     private (FaultNumber Number, string Reason)? ShortOf(ImmutableArray<HospitalId> present)
     {
         if (present.Length < Rules.Minimum)
-            return (FaultNumber.TooFewHospitals,
+            return (HubFaults.TooFewHospitals,
                 $"Too few hospitals took part: {present.Length}, where the job asks for {Rules.Minimum}.");
         var missing = Rules.Require.Where(hospital => !HospitalSet.Holds(present, hospital)).ToArray();
         return missing.Length > 0
-            ? (FaultNumber.HospitalRequired, $"The round needs {string.Join(", ", missing)}, which did not take part.")
+            ? (HubFaults.HospitalRequired, $"The round needs {string.Join(", ", missing)}, which did not take part.")
             : null;
     }
 

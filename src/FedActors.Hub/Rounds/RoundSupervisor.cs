@@ -1,9 +1,10 @@
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Rounds;
 

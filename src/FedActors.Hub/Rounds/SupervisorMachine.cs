@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -81,7 +83,7 @@ public sealed class SupervisorMachine : StateMachine
                 Open(order);
                 break;
             case SupervisionProtocol.AbortRound asked:
-                Abort(FaultNumber.JobAborted, asked.Reason);
+                Abort(HubFaults.JobAborted, asked.Reason);
                 break;
             case SupervisionProtocol.CloseRound close:
                 Close(close.Committed);
@@ -108,10 +110,10 @@ public sealed class SupervisorMachine : StateMachine
                 BeginSession(_state.Survivors, found.Bytes);
                 break;
             case BlobProtocol.Missing missing:
-                Abort(FaultNumber.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
+                Abort(FileFaults.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
                 break;
             case BlobProtocol.Failed failed:
-                Abort(FaultNumber.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
+                Abort(FileFaults.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
                 break;
             case JobProtocol.RoundStatusWanted:
                 Effects.Send(sender, new JobProtocol.RoundStatus(
@@ -129,7 +131,7 @@ public sealed class SupervisorMachine : StateMachine
                 break;
             case Signal.WriteFailed failed:
                 Effects.Send(Peer.Parent, new SupervisionProtocol.RoundFailed(
-                    _id, FaultNumber.JournalFailed, $"The journal refused a write: {failed.Reason}", []));
+                    _id, FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}", []));
                 break;
         }
     }
@@ -224,7 +226,7 @@ public sealed class SupervisorMachine : StateMachine
         var decision = _state.DecideOpen(order.Job.Hash, order.Model, order.Cohort, order.Shape, Now);
         if (decision is Decision<RoundEvent>.Rejected rejected)
         {
-            var failed = new SupervisionProtocol.RoundFailed(_id, FaultNumber.JobFailed, rejected.Reason, []);
+            var failed = new SupervisionProtocol.RoundFailed(_id, JobFaults.JobFailed, rejected.Reason, []);
             Effects.Send(Peer.Parent, failed);
             return;
         }
@@ -234,7 +236,7 @@ public sealed class SupervisorMachine : StateMachine
             EndForNewMembers();
         // The thresholds of a sum that needs all its hospitals follow from their number.
         else if (order.Shape.LeastHospitals == order.Cohort.Length && HasOtherCohort(order))
-            Abort(FaultNumber.MembersChanged, "The hub now invites other hospitals. The round begins again.");
+            Abort(HubFaults.MembersChanged, "The hub now invites other hospitals. The round begins again.");
         else
             Continue();
     }
@@ -243,7 +245,7 @@ public sealed class SupervisorMachine : StateMachine
         _state.Rules.Require.SequenceEqual(order.Cohort) && !_state.Cohort.SequenceEqual(order.Cohort);
 
     // The hub restarted with another members file, but hospitals masked their updates for the old keys.
-    private void EndForNewMembers() => Abort(FaultNumber.MembersChanged,
+    private void EndForNewMembers() => Abort(HubFaults.MembersChanged,
         "The hub restarted with other members or with new keys. The round begins again.");
 
     // Starts the next step of the current phase. The same code runs after an event and after a restart.
@@ -485,7 +487,7 @@ public sealed class SupervisorMachine : StateMachine
         if (_confirmations.HasDownloadAdvanced())
             _confirmations.Await(Job.Terms.PhaseDeadline);
         else
-            Abort(FaultNumber.SecaggTooFew, $"The sum is open, but only {_confirmations.Count} hospitals confirmed "
+            Abort(SumFaults.SecaggTooFew, $"The sum is open, but only {_confirmations.Count} hospitals confirmed "
                 + $"the next model. {RoundWords.RaisePhaseDeadline}");
     }
 
@@ -514,7 +516,7 @@ public sealed class SupervisorMachine : StateMachine
             Record(accepted.Events);
             return true;
         }
-        Abort(FaultNumber.JobFailed, ((Decision<RoundEvent>.Rejected)decision).Reason);
+        Abort(JobFaults.JobFailed, ((Decision<RoundEvent>.Rejected)decision).Reason);
         return false;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
@@ -48,11 +49,11 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
             throw DoubtSignature(study.Author);
         RefuseEnded(plan, now);
         if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
-            throw new FaultException(new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{stranger}'.",
+            throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{stranger}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
         reader.Check(study);
         if (plan.People.FirstOrDefault(name => roster.FindPerson(name)?.Role != Role.Researcher) is { } person)
-            throw new FaultException(new Fault(FaultNumber.SignerUnknown, $"There is no researcher '{person}'.",
+            throw new FaultException(new Fault(JobFaults.SignerUnknown, $"There is no researcher '{person}'.",
                 "study.people", "'fedactors members list' shows the researchers."));
     }
 
@@ -64,7 +65,7 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
         if (!signed.IsGenuine(roster))
             throw DoubtSignature(signed.Author);
         if (state.FindStudy(signed.Study) is not { } study || !study.Plan.People.Contains(signed.Author))
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NotInStudy,
+            throw new FaultException(new Fault(JobFaults.NotInStudy,
                 $"{signed.Author} has no such study.", "--study", "'fedactors study list' shows your studies."));
         RefuseEnded(study.Plan, now);
         var run = reader.Read(study, signed, submit.Where);
@@ -77,11 +78,11 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
         foreach (var used in (string?[])[terms.FullName, terms.EarlierJob])
         {
             if (used is not null && state.Find(used)?.CheckReader(key) is { } closed)
-                throw new FaultException(ExitCode.Refused, closed);
+                throw new FaultException(closed);
         }
 
         if (terms.EarlierJob is { } name && FindMisfit(name, state.Find(name), run.Model!) is { } misfit)
-            throw new FaultException(new Fault(FaultNumber.NoModelToStartFrom, misfit,
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, misfit,
                 $"{submit.Where}: job.start-from",
                 "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with the "
                     + "same centres and scales."));
@@ -117,19 +118,19 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
             return submitted with { UploadBytes = run.Model!.Bytes };
         if (state.MayReadModel(roster.FindPerson(signed.Author)!.Key.Hash, start))
             return submitted;
-        throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.NoModelToStartFrom,
+        throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
             $"No job that {signed.Author} may read has ended with the weights {start}.", $"{submit.Where}: job.model",
             "Name the model's folder or file instead of its SHA-256. The people of its study can export it for you."));
     }
 
-    private static FaultException DoubtSignature(string author) => new(ExitCode.Refused, new Fault(
-        FaultNumber.SignerUnknown, $"The signature is not that of a researcher '{PeerText.Safe(author)}'.", "",
+    private static FaultException DoubtSignature(string author) => new(new Fault(
+        JobFaults.SignerUnknown, $"The signature is not that of a researcher '{PeerText.Safe(author)}'.", "",
         "Only a researcher who is a member now can sign. Use that person's identity."));
 
     private static void RefuseEnded(StudyPlan study, DateTimeOffset now)
     {
         if (study.HasEnded(now))
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.StudyEnded,
+            throw new FaultException(new Fault(StudyFaults.StudyEnded,
                 $"The study ended on {study.Ends:yyyy-MM-dd}.", "study.ends", "Propose a study with a later end."));
     }
 

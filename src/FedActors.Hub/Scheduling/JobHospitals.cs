@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
@@ -65,7 +66,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             : "The job needs them.";
         var number = consent.Refusing.Select(one => consent.Answers[one].Number)
             .FirstOrDefault(one => one?.IsRefusal() == true);
-        return new Fault(number ?? FaultNumber.ApprovalRefused,
+        return new Fault(number ?? StudyFaults.ApprovalRefused,
             $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", Consent.WithoutThem);
     }
 
@@ -82,10 +83,10 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     {
         var signed = Job.Signed;
         if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { Key: var key })
-            return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} is no longer a member.", "",
+            return new Fault(JobFaults.SignerUnknown, $"{signed.Author} is no longer a member.", "",
                 "Another person of the study can submit the job under another name.");
         if (!key.Equals(_authorKey) && !key.Verifies(signed.Hash, signed.Signature))
-            return new Fault(FaultNumber.SignerUnknown, $"{signed.Author} has signed the job with a former key.", "",
+            return new Fault(JobFaults.SignerUnknown, $"{signed.Author} has signed the job with a former key.", "",
                 "Submit the job again when the officers have approved the new key. The job then continues.");
         _authorKey = key;
         return null;

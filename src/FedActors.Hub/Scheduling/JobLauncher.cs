@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -179,7 +181,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (other.Stage == JobStage.Done || Job is not { Stage: JobStage.Waiting, Start: null })
             return;
         if (Terms.EarlierJob == other.Job)
-            Fail(new Fault(FaultNumber.NoModelToStartFrom, $"Job {other.Job} has ended before it was done.",
+            Fail(new Fault(JobFaults.NoModelToStartFrom, $"Job {other.Job} has ended before it was done.",
                 "job.start-from", "Submit this job again, if it shall start from the last model of that job."));
     }
 
@@ -312,14 +314,14 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             record.Id.Round, record.Included.Length, name);
         if (record.Failed > 0)
             Effects.Warn("{Number}: training failed at a hospital in round {Round}. Run 'rounds explain {Again} --job "
-                + "{Job}'", FaultNumber.NotFinite.Code(), record.Id.Round, record.Id.Round, name);
+                + "{Job}'", JobFaults.NotFinite.Code(), record.Id.Round, record.Id.Round, name);
     }
 
     private void OnAttemptFailed(JobProtocol.AttemptReported attempt)
     {
         Rest();
         // An operator who pauses or aborts a job must not cause an alert.
-        if (attempt.Number != FaultNumber.JobAborted)
+        if (attempt.Number != HubFaults.JobAborted)
             Effects.Add(new SchedulerMachine.CountAttempt(Committed: null));
         if (!attempt.EndsJob)
             Effects.Warn("{Number}: round {Round}, attempt {Attempt} ended without a sum, in job {Job}: {Reason}",
@@ -331,9 +333,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         if (Job.IsToEnd)
             End(JobStage.Aborted, Job.Reason);
-        else if (fault.Number == FaultNumber.JobAborted)
+        else if (fault.Number == HubFaults.JobAborted)
             _phase = Phase.Idle;
-        else if (fault.Number == FaultNumber.JournalFailed)
+        else if (fault.Number == FileFaults.JournalFailed)
             TryAgain($"{fault.Code}: {fault.What} The job continues automatically when the database accepts writes "
                 + "again.");
         else
@@ -457,7 +459,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private Fault? CheckNominalPatients(long total)
     {
         if (total == 0)
-            return new Fault(FaultNumber.JobNotForFederation,
+            return new Fault(JobFaults.JobNotForFederation,
                 "The job has noise, but no hospital gives a public number of patients.", $"{name}: job.patients",
                 "Each hospital needs a policy with nominal-patients. Then submit the job again.");
         try

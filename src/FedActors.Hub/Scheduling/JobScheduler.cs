@@ -1,10 +1,10 @@
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
-using FedActors.Core.Machines;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Machines;
+using FedActors.Runtime.Actors;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Scheduling;
 

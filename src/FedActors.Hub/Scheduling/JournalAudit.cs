@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Akka.Persistence;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Scheduling;
 
@@ -25,7 +27,7 @@ internal sealed class JournalAudit : ReceivePersistentActor
         {
             _asker.Tell(_links.Count > 0
                 ? new SchedulerProtocol.Audited([.. _links])
-                : Refused(ExitCode.NotReady, FaultNumber.NothingCommitted, "The journal has no event yet.",
+                : Refused(ExitCode.NotReady, HubFaults.NothingCommitted, "The journal has no event yet.",
                     "Try again after the job has started."));
             Context.Stop(Self);
         });
@@ -45,7 +47,7 @@ internal sealed class JournalAudit : ReceivePersistentActor
 
     // Akka stops the actor after this call.
     protected override void OnRecoveryFailure(Exception reason, object? message = null) => _asker.Tell(
-        Refused(ExitCode.VerificationFailed, FaultNumber.JournalAltered,
+        Refused(ExitCode.VerificationFailed, HubFaults.JournalAltered,
             $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from the "
                 + $"events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));

@@ -1,3 +1,4 @@
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -84,5 +85,5 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
     private Fault Refuse(string limit, string fix) => Refuse(person, limit, fix);
 
     private static Fault Refuse(string person, string limit, string fix) =>
-        new(FaultNumber.QuotaReached, $"The quota of {person} at the hub is used up. {limit}", "", fix);
+        new(HubFaults.QuotaReached, $"The quota of {person} at the hub is used up. {limit}", "", fix);
 }

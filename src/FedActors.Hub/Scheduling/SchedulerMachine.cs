@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -119,7 +121,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         {
             case SchedulerProtocol.IJobCommand { Job: var job } when State.Find(job) is null:
                 Refuse(sender,
-                    new Fault(FaultNumber.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
+                    new Fault(JobFaults.UnknownJob, $"There is no job named '{job}'.", "", "See 'job list'."));
                 break;
             case SchedulerProtocol.Propose propose:
                 Propose(propose.Study, sender);
@@ -234,7 +236,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         switch (State.DecidePropose(study, Now))
         {
             case Decision<SchedulerEvent>.Rejected rejected:
-                Refuse(sender, new Fault(FaultNumber.StudyNameTaken, rejected.Reason, "study.name",
+                Refuse(sender, new Fault(JobFaults.StudyNameTaken, rejected.Reason, "study.name",
                     "Give the changed study another name. The officers must approve it anew."));
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: false }
@@ -269,7 +271,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         switch (State.DecideSubmit(submitted))
         {
             case Decision<SchedulerEvent>.Rejected rejected:
-                Refuse(sender, new Fault(FaultNumber.JobNameTaken, rejected.Reason, submit.Where,
+                Refuse(sender, new Fault(HubFaults.JobNameTaken, rejected.Reason, submit.Where,
                     "Give the changed job another name. The existing job and its models stay unchanged."));
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
@@ -319,7 +321,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         var hospital = members.FirstOrDefault(member => member.ToString() == asked.Hospital);
         if (hospital == default)
         {
-            Refuse(sender, new Fault(FaultNumber.UnknownHospital, $"There is no hospital '{asked.Hospital}'.", "",
+            Refuse(sender, new Fault(JobFaults.UnknownHospital, $"There is no hospital '{asked.Hospital}'.", "",
                 $"The hospitals are: {string.Join(", ", members)}."));
             return;
         }
@@ -343,7 +345,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         if (decision is Decision<SchedulerEvent>.Rejected rejected)
         {
-            Refuse(sender, new Fault(FaultNumber.JobIsOver, rejected.Reason, job, fix));
+            Refuse(sender, new Fault(HubFaults.JobIsOver, rejected.Reason, job, fix));
             return false;
         }
         var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;

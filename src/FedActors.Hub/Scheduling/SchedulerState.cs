@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
+using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -62,12 +64,12 @@ public sealed record ScheduledJob(
     public JobProgress? Progress { get; init; }
 
     /// <summary>FA-8129 unless the job waits for its start weights; else null.</summary>
-    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(FaultNumber.WeightsNotAwaited,
+    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(HubFaults.WeightsNotAwaited,
         $"Job '{Name}' does not wait for start weights.", "",
         "Send the job with 'fedactors job run', which uploads the weights after the job.");
 
     /// <summary>FA-8121 if this key of one of the study's people may not read the job; else null.</summary>
-    public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(FaultNumber.KeyNotApproved,
+    public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(JobFaults.KeyNotApproved,
         $"Job '{Name}' is older than your key, and not all data officers have approved your key.", "",
         "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "
             + "another person of the study for the result.");
@@ -158,7 +160,8 @@ public sealed record SchedulerState
         bool HasApproved(StudyProtocol.Answer? answer) => answer?.Readers.Contains(key) == true;
 
         static bool HasNeverApproved(StudyProtocol.Answer? answer) =>
-            answer is { Readers.IsEmpty: true, Number: FaultNumber.ApprovalPending or FaultNumber.ApprovalRefused };
+            answer is { Readers.IsEmpty: true, Number: { } number }
+            && number.IsAnyOf(JobFaults.ApprovalPending, StudyFaults.ApprovalRefused);
     }
 
     /// <summary>Ends a job. If the job is already ending, this agrees and writes nothing.</summary>

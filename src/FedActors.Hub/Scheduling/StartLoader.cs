@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Hub.Adding;
@@ -47,7 +48,7 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
         switch (answer)
         {
             case BlobProtocol.Found found when found.Name == _start && !Fits(found.Bytes.Length):
-                launcher.Fail(FaultNumber.NoModelToStartFrom, "the weights to start from do not fit the job's model.");
+                launcher.Fail(JobFaults.NoModelToStartFrom, "the weights to start from do not fit the job's model.");
                 break;
             case BlobProtocol.Found found when found.Name == _start:
                 var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
@@ -58,7 +59,7 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
                 Load();
                 break;
             case BlobProtocol.Missing missing when missing.Name == _start:
-                launcher.Fail(FaultNumber.BlobDamaged, "the model to start from is missing or damaged.");
+                launcher.Fail(FileFaults.BlobDamaged, "the model to start from is missing or damaged.");
                 break;
             case BlobProtocol.Failed failed when failed.Name == _start:
                 launcher.TryAgain($"The model to start from could not be read or kept: {failed.Reason}");
@@ -72,7 +73,7 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
         if (rounds.Any(record => record.Iteration > 0))
             LoadWeights(rounds[^1].Model);
         else
-            launcher.Fail(FaultNumber.NoModelToStartFrom, $"job {Terms.EarlierJob} has no model yet.");
+            launcher.Fail(JobFaults.NoModelToStartFrom, $"job {Terms.EarlierJob} has no model yet.");
     }
 
     // An earlier job's model may end with the state of its strategy. Weights that the job names have no such state.

@@ -95,7 +95,7 @@ internal static class BackupCipher
         return nonce;
     }
 
-    private static FaultException Refuse(string what, string where) => new(ExitCode.VerificationFailed, new Fault(
-        FaultNumber.BackupUnreadable, $"{what} Nothing was changed.", where,
+    private static FaultException Refuse(string what, string where) => new(new Fault(
+        NodeFaults.BackupUnreadable, $"{what} Nothing was changed.", where,
         "Check the passphrase. Then try another copy of the file, or an earlier backup."));
 }

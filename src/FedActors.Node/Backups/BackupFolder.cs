@@ -93,7 +93,7 @@ internal sealed class BackupFolder : IDisposable
         using (var encrypted = File.OpenRead(file))
             BackupCipher.Decrypt(encrypted, archive, passphrase, file);
         ZipFile.ExtractToDirectory(archive, _root);
-        return MembershipJson.Read<BackupManifest>(ManifestFile, new Fault(FaultNumber.BackupUnreadable,
+        return MembershipJson.Read<BackupManifest>(ManifestFile, new Fault(NodeFaults.BackupUnreadable,
             "This program cannot read the content of the backup.", file, "Use the version that took it."));
     }
 

@@ -82,7 +82,7 @@ public static class NodeBackup
             HoldoutKeyFile.BesideLedger(folder.Ledger), HoldoutKeyFile.Read(HoldoutKeyFile.BesideLedger(ledger)));
         // The node may be writing a record, which then looks damaged for a moment.
         if (CopyLedger(ledger, folder.Ledger) is not null && CopyLedger(ledger, folder.Ledger) is { } damage)
-            throw new FaultException(ExitCode.Failed, damage);
+            throw new FaultException(damage);
     }
 
     private static Fault? CopyLedger(string ledger, string copy)
@@ -93,5 +93,5 @@ public static class NodeBackup
     }
 
     private static FaultException Fail(string why, string file, string fix) =>
-        new(ExitCode.Failed, new Fault(FaultNumber.BackupFailed, $"No backup was written: {why}.", file, fix));
+        new(new Fault(NodeFaults.BackupFailed, $"No backup was written: {why}.", file, fix));
 }

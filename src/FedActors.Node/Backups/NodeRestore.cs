@@ -42,7 +42,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     public RestoreReport Run(string file, string passphrase)
     {
         if (!File.Exists(file))
-            throw new FaultException(new Fault(FaultNumber.BackupUnreadable, "There is no such file.", file,
+            throw new FaultException(new Fault(NodeFaults.BackupUnreadable, "There is no such file.", file,
                 "Give the path of a backup that this user may read."));
         try
         {
@@ -64,7 +64,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             unfinished.Clear();
             return new RestoreReport(manifest, node, record, [.. _notes]);
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.RestoreRefused)
+        catch (FaultException e) when (e.Faults[0].Number == NodeFaults.RestoreRefused)
         {
             // A running node would use an old policy at once.
             _newSettings.ForEach(File.Delete);
@@ -72,7 +72,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or DbException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.RestoreFailed,
+            throw new FaultException(new Fault(NodeFaults.RestoreFailed,
                 $"The restore is not complete: {e.Message.TrimEnd('.')}.", nodeFile,
                 "Remove the cause, and repeat the command as the user that runs the node."));
         }
@@ -245,5 +245,5 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         File.Exists(path) && File.ReadAllBytes(copy).AsSpan().SequenceEqual(File.ReadAllBytes(path));
 
     private static FaultException Refuse(string what, string where, string fix) =>
-        new(new Fault(FaultNumber.RestoreRefused, $"{what} Nothing was replaced.", where, fix));
+        new(new Fault(NodeFaults.RestoreRefused, $"{what} Nothing was replaced.", where, fix));
 }

@@ -16,7 +16,7 @@ public sealed class UnfinishedRestore(string data)
     public void ThrowIfMarked()
     {
         if (IsMarked)
-            throw new FaultException(new Fault(FaultNumber.RestoreFailed, "A restore of this node was interrupted.",
+            throw new FaultException(new Fault(NodeFaults.RestoreFailed, "A restore of this node was interrupted.",
                 _file, "Repeat 'fedactors restore'."));
     }
 

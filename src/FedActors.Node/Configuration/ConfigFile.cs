@@ -51,11 +51,11 @@ public static class ConfigFile
     private static string KindOf(string path)
     {
         var text = HoconStructure.ReadFile(
-            path, FaultNumber.NodeFileMissing, "Give the path of a node, job or policy file.");
+            path, NodeFaults.NodeFileMissing, "Give the path of a node, job or policy file.");
         var keys = HoconReader.Of(JobFile.Parse(text, path).Root.AtKey("root"), "root", path, []).Keys;
         return keys.FirstOrDefault(key => key is "node" or "job" or "policy" or StudyFile.Key or DictionaryFile.Key)
             ?? throw new FaultException(new Fault(
-            FaultNumber.ConfigOfNoKind, "The file has no section 'node', 'job' or 'policy'.", path,
+            NodeFaults.ConfigOfNoKind, "The file has no section 'node', 'job' or 'policy'.", path,
             $"{(keys.Count == 0 ? "The file is empty" : $"The file has these keys: {string.Join(", ", keys)}")}. Start "
                 + "from one of the example files in hocon/."));
     }

@@ -25,7 +25,7 @@ public static class NodeFile
     private static NodePlan Read(string path, Action<LogFormat>? logsAs, string[] excused)
     {
         if (!File.Exists(path))
-            throw new FaultException(new Fault(FaultNumber.NodeFileMissing, $"There is no file '{path}'.", path,
+            throw new FaultException(new Fault(NodeFaults.NodeFileMissing, $"There is no file '{path}'.", path,
                 "Give the path of a node file. To write a new one, start from hocon/coordinator.conf or "
                     + "hocon/hospital.conf."));
         var faults = new List<Fault>();
@@ -48,14 +48,14 @@ public static class NodeFile
         logsAs?.Invoke(plan.Log);
         if (plan is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
             && plan.Hub.Cluster.Roles.Contains(ClusterRole.Coordinating))
-            node.Report(FaultNumber.HubNeedsServer,
+            node.Report(NodeFaults.HubNeedsServer,
                 "A hub with several nodes needs a database server, because its nodes share one journal.",
                 "storage.provider", "Set provider = postgresql, with the same database for every node of the hub.");
         if (plan.Hub is { Address: { } address } hub && hub.PortTakenTwice(address, path) is { } taken)
             faults.Add(taken);
         var other = role == NodeRole.Hub ? "hospital" : "hub";
         if (!node.IsFaulty("role") && own.HasPath($"node.{other}"))
-            node.Report(FaultNumber.SettingOfAnotherRole, $"A {Names.Of(role)} has no section '{other}'.",
+            node.Report(HospitalFaults.SettingOfAnotherRole, $"A {Names.Of(role)} has no section '{other}'.",
                 other, "Remove the section, or change node.role.");
         node.Section(other);
         node.Done();
@@ -87,7 +87,7 @@ public static class NodeFile
             var listen = reader.Text("listen");
             var isAddress = IPAddress.TryParse(listen == "localhost" ? "127.0.0.1" : listen, out var address);
             if (!reader.IsFaulty("listen") && (!isAddress || !IPAddress.IsLoopback(address!)))
-                reader.Report(FaultNumber.EndpointNotProtected,
+                reader.Report(NodeFaults.EndpointNotProtected,
                     $"The management endpoint cannot listen on '{listen}', because the "
                         + "endpoint has no login.", "listen",
                     "Write 127.0.0.1. From another machine, connect through 'ssh -L 7072:127.0.0.1:7072 HUB'.");
@@ -113,13 +113,13 @@ public static class NodeFile
                 reader.Duration("stable-after", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)),
                 isHub ? ReadRoles(reader) : [ClusterRole.Hospital], isHub ? reader.Hospitals("hospitals") : []);
             foreach (var member in plan.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
-                reader.Report(FaultNumber.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
+                reader.Report(InputFaults.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
                     "hospitals", "Write the name in the members file: 1 to 64 letters, digits, '-', '_' or '.'.");
             reader.Done();
             if (nodes.IsEmpty && self is null)
                 return null;
             if (nodes.Length is 0 or 2)
-                reader.Report(FaultNumber.HubOfTwoNodes,
+                reader.Report(NodeFaults.HubOfTwoNodes,
                     nodes.IsEmpty
                         ? "The list of nodes that may lead the hub is empty."
                         : "A hub of 2 nodes is less reliable than a single node: if one node fails, the other has "
@@ -127,10 +127,10 @@ public static class NodeFile
                     "nodes", "List one node, or at least three.");
             var leads = plan.Roles.Contains(ClusterRole.Coordinating);
             if (leads && (self is null || !nodes.Contains(self)))
-                reader.Report(FaultNumber.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
+                reader.Report(NodeFaults.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
                     "self", "Write this node's own address, exactly as in nodes.");
             else if (!leads && (self is null || nodes.Contains(self)))
-                reader.Report(FaultNumber.NodeOfItsOwn,
+                reader.Report(NodeFaults.NodeOfItsOwn,
                     self is null
                         ? "This node has no address in the cluster."
                         : $"'{self}' is the address of a node that may lead the hub, but this node may not.",
@@ -143,10 +143,10 @@ public static class NodeFile
             string[] known = [ClusterRole.Coordinating, ClusterRole.Aggregating];
             var roles = reader.Texts("roles").Distinct().ToImmutableArray();
             foreach (var unknown in roles.Except(known))
-                reader.Report(FaultNumber.UnknownName, $"'{unknown}' is not a role of a hub node.",
+                reader.Report(InputFaults.UnknownName, $"'{unknown}' is not a role of a hub node.",
                     "roles", $"Accepted roles: {string.Join(", ", known)}.");
             if (roles.IsEmpty && !reader.IsFaulty("roles"))
-                reader.Report(FaultNumber.MissingKey, "The list of roles is empty.",
+                reader.Report(InputFaults.MissingKey, "The list of roles is empty.",
                     "roles", $"Write one or both of {string.Join(", ", known)}.");
             return roles;
         }
@@ -155,7 +155,7 @@ public static class NodeFile
         {
             var listen = reader.Text("listen", "");
             if (listen.Any(c => char.IsWhiteSpace(c) || c is '"' or '/' or ':'))
-                reader.Report(FaultNumber.AddressMalformed, $"'{listen}' is not a valid address.",
+                reader.Report(RuntimeFaults.AddressMalformed, $"'{listen}' is not a valid address.",
                     "listen", "Write a host name or an IPv4 address, without a port.");
             return listen;
         }
@@ -184,11 +184,11 @@ public static class NodeFile
             };
             reader.Done();
             if (attachment == Attachment.Member && cluster is null)
-                reader.Report(FaultNumber.MissingKey, "A member of the hub's cluster needs a list of the hub's nodes.",
+                reader.Report(InputFaults.MissingKey, "A member of the hub's cluster needs a list of the hub's nodes.",
                     "cluster.nodes",
                         "List the hub's nodes in cluster.nodes, and write this node's address in cluster.self.");
             else if (attachment == Attachment.Outbound && cluster is not null)
-                reader.Report(FaultNumber.SettingOfAnotherRole,
+                reader.Report(HospitalFaults.SettingOfAnotherRole,
                     "A hospital with attachment = outbound is not in the hub's cluster.",
                     "cluster", "Remove the section, or set attachment = member.");
             return hospital;
@@ -199,7 +199,7 @@ public static class NodeFile
             var (policy, ledger) = (reader.FilePath("policy", ""), reader.FilePath("ledger", ""));
             reader.Done();
             if (policy.Length == 0 != (ledger.Length == 0))
-                reader.Report(FaultNumber.PolicyWithoutLedger,
+                reader.Report(NodeFaults.PolicyWithoutLedger,
                     "A privacy policy needs a ledger, and a ledger needs a policy.",
                     policy.Length == 0 ? "policy" : "ledger",
                     "Name both files or neither. Without them, the hospital declines every job with noise.");
@@ -219,15 +219,15 @@ public static class NodeFile
 
     private static Akka.Configuration.Config Parse(string path)
     {
-        var text = HoconStructure.ReadFile(path, FaultNumber.NodeFileUnreadable,
+        var text = HoconStructure.ReadFile(path, NodeFaults.NodeFileUnreadable,
             "Check that this user may read the file.");
         try
         {
             return JobFile.Parse(text, path);
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.JobFileUnreadable)
+        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.JobFileUnreadable)
         {
-            throw new FaultException(e.Faults.Select(fault => fault with { Number = FaultNumber.NodeFileUnreadable }));
+            throw new FaultException(e.Faults.Select(fault => fault with { Number = NodeFaults.NodeFileUnreadable }));
         }
     }
 }

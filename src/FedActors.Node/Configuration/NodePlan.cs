@@ -63,7 +63,7 @@ public sealed record HubPlan(
         ];
         var taken = ports.GroupBy(one => one.Port, one => one.Key)
             .FirstOrDefault(one => one.Key > 0 && one.Count() > 1);
-        return taken is null ? null : new Fault(FaultNumber.PortTakenTwice,
+        return taken is null ? null : new Fault(NodeFaults.PortTakenTwice,
             $"Port {taken.Key} is set for {string.Join(" and for ", taken)}.",
             $"{file}: node.hub.{taken.Last()}",
             "Write another port. "

@@ -66,7 +66,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         catch (Exception e) when (PortFaults.FindCause(e) is { } cause)
         {
             await server._app.DisposeAsync();
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.ConsoleUnavailable,
+            throw new FaultException(new Fault(NodeFaults.ConsoleUnavailable,
                 $"The console cannot listen: {cause.Message.TrimEnd('.')}.", "", "Choose another port."));
         }
     }
@@ -134,7 +134,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            await new Visit(context).ExplainAsync(new FaultException(ExitCode.Failed, new Fault(FaultNumber.Unexpected,
+            await new Visit(context).ExplainAsync(new FaultException(new Fault(OwnFaults.Unexpected,
                 $"An unexpected error occurred: {UnexpectedError.Locate(e)}.", "",
                 "Try again. If the error comes back, please report it.")));
         }
@@ -151,7 +151,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         if (endpoint is not RouteEndpoint)
             throw new FaultException(Visit.UnknownPage);
         if (!await context.RequestServices.GetRequiredService<IAntiforgery>().IsRequestValidAsync(context))
-            throw new FaultException(ExitCode.Refused, new Fault(FaultNumber.FormNotGenuine,
+            throw new FaultException(new Fault(NodeFaults.FormNotGenuine,
                 "This form is not from this session. Nothing was changed.", "", "Load the page again."));
         await next(context);
     }
@@ -160,8 +160,8 @@ public sealed class ConsoleServer : IAsyncDisposable
     {
         await context.SignOutAsync();
         context.User = new ClaimsPrincipal();
-        throw new FaultException(ExitCode.Refused, new Fault(
-            FaultNumber.LoginNeeded, "You have logged out.", "", "You can close this window."));
+        throw new FaultException(new Fault(
+            NodeFaults.LoginNeeded, "You have logged out.", "", "You can close this window."));
     }
 
     // The program around the console handles Ctrl+C.

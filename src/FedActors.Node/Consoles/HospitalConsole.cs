@@ -135,7 +135,7 @@ internal sealed class HospitalConsole(
         "" => null,
         var text when int.TryParse(text, out var jobs) && jobs >= 0 => jobs,
         _ => throw new FaultException(new Fault(
-            FaultNumber.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
+            InputFaults.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
     };
 
     private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(started));

@@ -48,7 +48,7 @@ internal sealed class IntranetDoor : ConsoleDoor
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException
             or ArgumentException)
         {
-            throw new FaultException(new Fault(FaultNumber.ConsoleUnavailable,
+            throw new FaultException(new Fault(NodeFaults.ConsoleUnavailable,
                 "The console's certificate or its key cannot be read.", Where,
                 "Give two PEM files that belong together."));
         }
@@ -110,6 +110,6 @@ internal sealed class IntranetDoor : ConsoleDoor
         return Task.CompletedTask;
     }
 
-    private static FaultException Refuse(string what) => new(ExitCode.Refused, new Fault(FaultNumber.LoginNeeded, what,
+    private static FaultException Refuse(string what) => new(new Fault(NodeFaults.LoginNeeded, what,
         Where, "Open the console's first page to log in again. If that does not help, ask the node's operator."));
 }

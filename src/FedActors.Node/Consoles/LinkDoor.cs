@@ -40,5 +40,5 @@ public sealed class LinkDoor(int port, LoginLinks links, TimeSpan session) : Con
     }
 
     private static FaultException Refuse(string what) =>
-        new(ExitCode.Refused, new Fault(FaultNumber.LoginNeeded, what, "", NewLink));
+        new(new Fault(NodeFaults.LoginNeeded, what, "", NewLink));
 }

@@ -23,7 +23,7 @@ public sealed partial class Visit(HttpContext context)
         + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(Pages.ReadResource("report.css"))))}'";
 
     internal static Fault UnknownPage { get; } = new(
-        FaultNumber.PageUnknown, "There is no such page.", "", "Begin at the link that 'fedactors console' prints.");
+        NodeFaults.PageUnknown, "There is no such page.", "", "Begin at the link that 'fedactors console' prints.");
 
     /// <summary>The name of the person who has logged in.</summary>
     public string Person => context.User.Identity!.Name!;
@@ -39,7 +39,7 @@ public sealed partial class Visit(HttpContext context)
     /// <exception cref="FaultException">The form gives no reason, or a very long one.</exception>
     public string ReadReason() => Read("reason") is { Length: > 0 and <= LongestReason } reason
         ? reason
-        : throw new FaultException(new Fault(FaultNumber.Usage, "The reason is empty or too long.", "",
+        : throw new FaultException(new Fault(InputFaults.Usage, "The reason is empty or too long.", "",
             $"Go back, and write 1 to {LongestReason:#,0} characters."));
 
     public IResult Show<TPage>(string title, object view, int status = StatusCodes.Status200OK)
@@ -77,9 +77,9 @@ public sealed partial class Visit(HttpContext context)
     {
         var (title, status) = refused switch
         {
-            { Faults: [{ Number: FaultNumber.LoginNeeded }] } =>
+            { Faults: [{ Number: NodeFaults.LoginNeeded }] } =>
                 ("You are not logged in", StatusCodes.Status401Unauthorized),
-            { Faults: [{ Number: FaultNumber.PageUnknown }] } => ("Not found", StatusCodes.Status404NotFound),
+            { Faults: [{ Number: NodeFaults.PageUnknown }] } => ("Not found", StatusCodes.Status404NotFound),
             { ExitCode: ExitCode.CannotConnect } => ("The hub is unreachable", StatusCodes.Status503ServiceUnavailable),
             { ExitCode: ExitCode.NotReady } => ("Not ready yet", StatusCodes.Status503ServiceUnavailable),
             { ExitCode: ExitCode.Refused } => ("Refused", StatusCodes.Status403Forbidden),

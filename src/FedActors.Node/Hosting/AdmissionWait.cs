@@ -37,7 +37,7 @@ internal static class AdmissionWait
             if (plan.Hospital is { } hospital)
                 await MembershipClient.JoinAsync(folder, hospital.Hubs, hospital.Proxy, clock, stop);
         }
-        catch (FaultException away) when (away.Faults[0].Number == FaultNumber.HubUnreachable)
+        catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
         {
             return away.Faults[0];
         }

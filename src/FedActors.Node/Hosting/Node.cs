@@ -90,8 +90,8 @@ public sealed class Node : IAsyncDisposable
             lifetime.StopApplication();
         }
         if (node._hasFailed)
-            throw new FaultException(ExitCode.Failed, new Fault(
-                FaultNumber.NodeEnded, "The node stopped because of an error. Start the node again.", plan.File,
+            throw new FaultException(new Fault(
+                NodeFaults.NodeEnded, "The node stopped because of an error. Start the node again.", plan.File,
                 "Read the warnings above for the cause. If the hub closed the connection, read the hub's log."));
     }
 

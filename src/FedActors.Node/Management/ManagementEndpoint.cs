@@ -49,7 +49,7 @@ internal sealed class ManagementEndpoint
         options => options.SuppressEnvironmentConfiguration = true);
 
     /// <summary>Explains why the endpoint cannot listen.</summary>
-    public FaultException Explain(SocketException cause) => new(ExitCode.Failed, new Fault(FaultNumber.PortInUse,
+    public FaultException Explain(SocketException cause) => new(new Fault(NodeFaults.PortInUse,
         $"The management endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{Address}",
         $"Stop the program that uses the port, or set another one in node.{Names.Of(_role)}.management.port."));
 

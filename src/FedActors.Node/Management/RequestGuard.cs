@@ -31,17 +31,17 @@ internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             // The exception's message could quote data.
-            var fault = new Fault(FaultNumber.Unexpected, $"An unexpected error occurred: {UnexpectedError.Locate(e)}.",
+            var fault = new Fault(OwnFaults.Unexpected, $"An unexpected error occurred: {UnexpectedError.Locate(e)}.",
                 $"management endpoint: {context.GetEndpoint()?.DisplayName}",
                 "Try again. If the error comes back, please report it.");
             log.LogError("{Fault}", fault);
-            var failure = new FaultException(ExitCode.Failed, fault);
+            var failure = new FaultException(fault);
             await RefuseAsync(context, failure, StatusCodes.Status500InternalServerError);
         }
     }
 
     public static FaultException NotUnderstood(string what, string fix) =>
-        new(new Fault(FaultNumber.CommandNotUnderstood, what, "", fix));
+        new(new Fault(HubFaults.CommandNotUnderstood, what, "", fix));
 
     private static void Check(HttpRequest request)
     {

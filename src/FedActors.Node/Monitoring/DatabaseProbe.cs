@@ -13,12 +13,12 @@ internal static class DatabaseProbe
     {
         var storage = StorageTrouble.Of(system);
         // A new connection does not show whether a write would succeed.
-        if (storage.Now is { Number: not FaultNumber.DatabaseUnreachable } trouble)
+        if (storage.Now is { Number: not PeerFaults.DatabaseUnreachable } trouble)
             return trouble;
         try
         {
             await Task.Run(() => database?.Connect().Dispose(), cancel);
-            if (storage.Now is { Number: FaultNumber.DatabaseUnreachable })
+            if (storage.Now is { Number: PeerFaults.DatabaseUnreachable })
                 storage.EndWithRead();
             return null;
         }

@@ -12,7 +12,7 @@ internal sealed class DiskCheck(NodePlan plan) : FaultCheck
         var free = new DriveInfo(plan.Data).AvailableFreeSpace;
         if (free < Doctor.LeastFreeBytes)
             faults.Add(new Fault(
-                FaultNumber.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", plan.Data,
+                RuntimeFaults.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", plan.Data,
                 "Free some disk space. The node then continues by itself."));
         return Task.CompletedTask;
     }

@@ -87,9 +87,9 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         var notices = identity.ListNotices(now).ToList();
         var until = identity.Certificate.NotAfter.ToUniversalTime();
         if (until > now)
-            Report("certificate expiry", until, notices.Find(one => one.Number == FaultNumber.CertificateExpiresSoon));
+            Report("certificate expiry", until, notices.Find(one => one.Number == RuntimeFaults.CertificateExpiresSoon));
         Report("members file expiry", identity.Members.List.Expires,
-            notices.Find(one => one.Number != FaultNumber.CertificateExpiresSoon));
+            notices.Find(one => one.Number != RuntimeFaults.CertificateExpiresSoon));
 
         void Report(string check, DateTimeOffset end, Fault? notice)
         {
@@ -114,11 +114,11 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 string.Create(CultureInfo.InvariantCulture,
                 $"this machine's time is {now:u}, but the members file was made later, at "
                     + $"{identity.Members.List.Issued.ToUniversalTime():u}"),
-                FaultNumber.ClockOff, "Set this machine's clock. Certificates are checked against it.");
+                HospitalFaults.ClockOff, "Set this machine's clock. Certificates are checked against it.");
         else if (File.Exists(ClockMark))
             Add("clock", "synchronised by systemd-timesyncd");
         else
-            Add("clock", Health.Warn, "systemd-timesyncd does not synchronise this clock", FaultNumber.ClockOff,
+            Add("clock", Health.Warn, "systemd-timesyncd does not synchronise this clock", HospitalFaults.ClockOff,
                 "Run chrony or systemd-timesyncd. If chrony already runs, you can ignore this warning.");
     }
 
@@ -134,7 +134,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         if (apart <= ClocksApart)
             Add(check, what);
         else
-            Add(check, apart > Certificates.Slack ? Health.Fail : Health.Warn, what, FaultNumber.ClockOff,
+            Add(check, apart > Certificates.Slack ? Health.Fail : Health.Warn, what, HospitalFaults.ClockOff,
                 "Find out which of the two machines has the wrong time, and set its clock. Certificates "
                     + "are checked against it.");
     }
@@ -152,7 +152,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Fail("data folder", new Fault(FaultNumber.OutputUnwritable,
+            Fail("data folder", new Fault(FileFaults.OutputUnwritable,
                 $"The folder cannot be written: {e.Message.TrimEnd('.')}.",
                 plan.Data, "Set node.data to a folder that this user may write."));
         }
@@ -164,7 +164,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         const string fix = "Free some disk space. If the disk is full, the node stops its work until there is space. "
             + "No data are lost.";
         if (free < FewFreeBytes)
-            Add("disk", free < LeastFreeBytes ? Health.Fail : Health.Warn, what, FaultNumber.DiskLow, fix);
+            Add("disk", free < LeastFreeBytes ? Health.Fail : Health.Warn, what, RuntimeFaults.DiskLow, fix);
         else
             Add("disk", what);
         return isRunning;
@@ -172,7 +172,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private static string CompareWithStart(NodePlan plan) =>
         string.Join(", ", StartedSettings.ListUnusedChanges(plan)) is { Length: > 0 } keys
-            ? throw new FaultException(new Fault(FaultNumber.RestartNeeded,
+            ? throw new FaultException(new Fault(NodeFaults.RestartNeeded,
                 $"The running node still uses the former values of {keys}.", plan.File, "Restart the node."))
             : "it uses this node file";
 
@@ -195,7 +195,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             var (mode, synchronous) = (Ask(connection, "PRAGMA journal_mode"),
                 Ask(connection, "PRAGMA synchronous"));
             if (mode is not "wal" || synchronous is not 2L)
-                throw new FaultException(new Fault(FaultNumber.JournalFailed,
+                throw new FaultException(new Fault(FileFaults.JournalFailed,
                     $"The journal has journal_mode = {mode} and synchronous = {synchronous}. With these settings, "
                         + "a power failure could lose committed data.",
                     file,
@@ -205,12 +205,12 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             return check is "ok"
                 ? "SQLite in WAL mode, every commit is flushed"
                     + (isRunning ? "; contents not checked while the node runs" : ", contents checked")
-                : throw new FaultException(new Fault(FaultNumber.JournalFailed, $"The journal is damaged: {check}",
+                : throw new FaultException(new Fault(FileFaults.JournalFailed, $"The journal is damaged: {check}",
                     file, "Restore the whole folder from a backup."));
         }
         catch (SqliteException e)
         {
-            throw new FaultException(new Fault(FaultNumber.JournalFailed,
+            throw new FaultException(new Fault(FileFaults.JournalFailed,
                 $"The journal cannot be read: {e.Message.TrimEnd('.')}.",
                 file, "Check whether another program uses the file, and whether this user may write it."));
         }
@@ -228,7 +228,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         return Ask(connection, "SHOW synchronous_commit") is "on"
             ? $"PostgreSQL {Ask(connection, "SHOW server_version")} at {server.Host}:{server.Port}, database "
                 + $"'{server.Database}', every commit is flushed"
-            : throw new FaultException(new Fault(FaultNumber.DatabaseNotDurable,
+            : throw new FaultException(new Fault(RuntimeFaults.DatabaseNotDurable,
                 "The server ignores this user's setting synchronous_commit = on. A power failure could lose "
                     + "committed data.", server.Place,
                 "Connect the node directly to the server. A connection pooler may drop start-up options."));
@@ -282,7 +282,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         catch (TaskCanceledException)
         {
             Add("management port", Health.Fail, $"The node runs, but does not answer on {endpoint}.",
-                FaultNumber.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
+                NodeFaults.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
         }
     }
 
@@ -300,7 +300,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             }
             catch (Exception e) when (e is SocketException or InvalidOperationException)
             {
-                throw new FaultException(new Fault(FaultNumber.PortInUse,
+                throw new FaultException(new Fault(NodeFaults.PortInUse,
                     $"This node cannot listen on {host}:{port}: {e.Message.TrimEnd('.')}.",
                     $"port {port}", $"Stop the program that uses the port, or set {orElse}."));
             }
@@ -352,7 +352,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         if (File.Exists(Path.Combine(HospitalPatients.LocateSnapshots(plan).Path, $"{approval.Snapshot}.rows")))
             Add(check, $"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}");
         else
-            Add(check, Health.Fail, "its snapshot is missing", FaultNumber.SnapshotLost,
+            Add(check, Health.Fail, "its snapshot is missing", DataFaults.SnapshotLost,
                 "Restore the folder snapshots, or run 'fedactors study renew'.");
         if (OptOutList.FindChange(plan, approval) is { } change)
             Add(check, Health.Warn, change.What, change.Number, change.Fix);
@@ -401,18 +401,18 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 && version < identity.Roster.Version)
                 Add("members file of the hub", Health.Warn,
                     $"the hub has version {version}, and this hospital has version {identity.Roster.Version}",
-                    FaultNumber.MembersDiffer, "Ask the hub's operator to run 'fedactors members push'.");
+                    HospitalFaults.MembersDiffer, "Ask the hub's operator to run 'fedactors members push'.");
         }
-        catch (HubException trouble) when (trouble.Fault.Number == FaultNumber.HubNotReady)
+        catch (HubException trouble) when (trouble.Fault.Number == JobFaults.HubNotReady)
         {
             Add("access to the hub", Health.Warn, $"{hub} accepts this site, but does not lead the hub",
-                FaultNumber.HubNotReady, "Nothing, if another node of the hub leads. Otherwise try again in a moment.");
+                JobFaults.HubNotReady, "Nothing, if another node of the hub leads. Otherwise try again in a moment.");
         }
         catch (HubException trouble)
         {
             var fault = trouble.Fault;
             // A hub that is away can come back by itself. A refusal or an unknown name needs a person.
-            var isAway = fault.Number == FaultNumber.HubUnreachable && trouble is { IsFinal: false, WasCut: false }
+            var isAway = fault.Number == RuntimeFaults.HubUnreachable && trouble is { IsFinal: false, WasCut: false }
                 && trouble.InnerException is not HttpRequestException
                 {
                     HttpRequestError: HttpRequestError.NameResolutionError,
@@ -443,7 +443,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             Add("connection to the hub", Health.Warn,
                 File.Exists(mark) ? $"the last contact with the hub was {ago.TotalMinutes:F0} minutes ago"
                     : "the node has not reached the hub yet",
-                FaultNumber.HubUnreachable, "The node keeps trying. Its log shows why the hub does not answer.");
+                RuntimeFaults.HubUnreachable, "The node keeps trying. Its log shows why the hub does not answer.");
     }
 
     private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyBook? book, bool isRunning)

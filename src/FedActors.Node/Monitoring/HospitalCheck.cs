@@ -40,5 +40,5 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
     }
 
     private static Fault Unreachable(string what) => new(
-        FaultNumber.HubUnreachable, what, "", "The node keeps trying. Its log shows why the hub does not answer.");
+        RuntimeFaults.HubUnreachable, what, "", "The node keeps trying. Its log shows why the hub does not answer.");
 }

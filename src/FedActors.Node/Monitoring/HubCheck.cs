@@ -17,7 +17,7 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
     protected override async Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
     {
         if (hub.Address is { Port: var port } && !IsOpen(port))
-            faults.Add(new Fault(FaultNumber.HubNotReady, $"Hospitals cannot connect: port {port} is closed.", "",
+            faults.Add(new Fault(JobFaults.HubNotReady, $"Hospitals cannot connect: port {port} is closed.", "",
                 "Start the node again."));
         // Without its database, the job scheduler does not answer.
         if (await DatabaseProbe.FindFaultAsync(hub.Database, system, cancel) is { } trouble)
@@ -36,7 +36,7 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         {
             Connections = [];
             // A node that could take over is ready while another node leads.
-            if (e.Faults[0].Number != FaultNumber.NodeNotLeading || !hub.Operators.Nodes().Any(node => node.IsLeader))
+            if (e.Faults[0].Number != HubFaults.NodeNotLeading || !hub.Operators.Nodes().Any(node => node.IsLeader))
                 faults.AddRange(e.Faults);
         }
     }

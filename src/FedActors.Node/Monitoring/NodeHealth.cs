@@ -26,7 +26,7 @@ public sealed class NodeHealth(HealthCheckService checks)
             if (check.Exception is FaultException found)
                 faults.AddRange(found.Faults);
             else if (check.Exception is { } failure)
-                faults.Add(new Fault(FaultNumber.Unexpected,
+                faults.Add(new Fault(OwnFaults.Unexpected,
                     $"An unexpected error occurred: {UnexpectedError.Locate(failure)}.", $"health check '{name}'",
                     "Run 'fedactors doctor'. If it finds nothing, please report the error."));
         }

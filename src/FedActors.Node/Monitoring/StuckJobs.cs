@@ -22,7 +22,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
             var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
             return [.. view.Jobs.Select(Describe).OfType<Need>()];
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.NodeNotLeading)
+        catch (FaultException e) when (e.Faults[0].Number == HubFaults.NodeNotLeading)
         {
             return [];
         }

@@ -28,7 +28,7 @@ internal sealed class Webhook(
         {
             var failure = await TryTellAsync(http, stoppingToken);
             if (failure is not null && failure != lastFailure)
-                log.LogWarning("{Fault}", new Fault(FaultNumber.WebhookFailed,
+                log.LogWarning("{Fault}", new Fault(NodeFaults.WebhookFailed,
                     $"The node cannot send to its webhook: {failure}.", "node.webhook",
                     "The node tries again each minute."));
             lastFailure = failure;

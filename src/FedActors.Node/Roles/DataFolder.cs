@@ -29,16 +29,15 @@ internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisp
         try
         {
             PrivateFile.MakeFolder(folder);
-            var held = FolderLock.Hold(folder) ?? throw new FaultException(ExitCode.Failed, new Fault(
-                FaultNumber.NodeFolderInUse, "Another node uses this folder.",
+            var held = FolderLock.Hold(folder) ?? throw new FaultException(new Fault(
+                HospitalFaults.NodeFolderInUse, "Another node uses this folder.",
                 folder, "Give each node its own data folder, or stop the other node."));
             StartedSettings.Remember(plan);
             return held;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed,
-                new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                     $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
                     folder, "Set node.data to a folder that this user may write."));
         }

@@ -216,7 +216,7 @@ internal sealed class HubRole : IRole
     private static IEnumerable<Fault> FindStrangers(NodePlan plan, HubPlan hub, Roster roster)
     {
         foreach (var stranger in hub.Cluster?.Hospitals.Where(one => !roster.Contains(one)) ?? [])
-            yield return new Fault(FaultNumber.UnknownHospital,
+            yield return new Fault(JobFaults.UnknownHospital,
                 $"'{stranger}' is not a hospital of this federation.",
                 $"{plan.File}: node.hub.cluster.hospitals",
                 $"The hospitals are: {string.Join(", ", roster.Hospitals)}.");

@@ -52,7 +52,7 @@ internal sealed class PolicyWatch(string path, SitePrivacy first, ILoggingAdapte
             var policy = PolicyFile.Read(path);
             if (policy.Scope == _current.Policy.Scope)
                 return _current with { Policy = policy, PolicyFault = null };
-            throw new FaultException(new Fault(FaultNumber.PolicyUnusable,
+            throw new FaultException(new Fault(HospitalFaults.PolicyUnusable,
                 $"The scope has changed, but the node's ledger belongs to '{_current.Policy.Scope}'.",
                 $"{path}: policy.scope", "Write the old scope again. Another scope needs its own ledger, and a restart."));
         }

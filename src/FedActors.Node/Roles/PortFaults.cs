@@ -11,7 +11,7 @@ internal static class PortFaults
         failure.GetBaseException().GetBaseException() as SocketException;
 
     /// <summary>For the hospitals' port and the cluster's port.</summary>
-    public static FaultException Explain(SocketException cause, int port) => new(ExitCode.Failed, new Fault(
-        FaultNumber.PortInUse, $"The node cannot listen: {cause.Message.TrimEnd('.')}.", $"port {port}",
+    public static FaultException Explain(SocketException cause, int port) => new(new Fault(
+        NodeFaults.PortInUse, $"The node cannot listen: {cause.Message.TrimEnd('.')}.", $"port {port}",
         "Stop the program that uses the port, or set node.hub.listen to an address of this machine."));
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace FedActors.Protocol.Faults;
 
@@ -18,6 +19,12 @@ public sealed record Fault(FaultNumber Number, string What, string Where, string
 
     public string Code => Number.Code();
 
+    /// <summary>The exit code of a program that this fault ends. It is never 0, whatever a peer has sent.</summary>
+    [JsonIgnore]
+    public ExitCode ExitCode => Number.ExitCode is >= ExitCode.Refused and <= ExitCode.VerificationFailed
+        ? Number.ExitCode
+        : ExitCode.Failed;
+
     public override string ToString() =>
         Where.Length == 0 ? $"{Code}: {What} {Fix}" : $"{Code}: {What} ({Where}) {Fix}";
 }
@@ -25,19 +32,16 @@ public sealed record Fault(FaultNumber Number, string What, string Where, string
 /// <summary>Stops an operation because of errors that the user can fix. Contains all errors that were found.</summary>
 public sealed class FaultException : Exception
 {
-    public FaultException(params IEnumerable<Fault> faults) : this(ExitCode.BadInput, faults) { }
+    /// <param name="faults">At least one.</param>
+    public FaultException(params IEnumerable<Fault> faults) : this(faults.ToArray()) { }
 
-    public FaultException(ExitCode exitCode, params IEnumerable<Fault> faults)
-        : base(string.Join(Environment.NewLine, faults.Select(fault => fault.ToString())))
-    {
-        ExitCode = exitCode;
+    private FaultException(Fault[] faults) : base(string.Join<Fault>(Environment.NewLine, faults)) =>
         Faults = [.. faults];
-    }
 
     public ImmutableArray<Fault> Faults { get; }
 
-    /// <summary>The exit code of the program.</summary>
-    public ExitCode ExitCode { get; }
+    /// <summary>The exit code of the program: that of the first fault.</summary>
+    public ExitCode ExitCode => Faults[0].ExitCode;
 }
 
 /// <summary>Exit codes of both programs. Never change them: scripts depend on them.</summary>

@@ -23,7 +23,8 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
     {
         DropReason.Refused => false,
         DropReason.NotApproved =>
-            Number is FaultNumber.ApprovalRefused or FaultNumber.StudyEnded or FaultNumber.JobRunsOnce,
-        _ => IsRefusal && Number != FaultNumber.LedgerUnavailable,
+            Number is { } number
+                && number.IsAnyOf(StudyFaults.ApprovalRefused, StudyFaults.StudyEnded, StudyFaults.JobRunsOnce),
+        _ => IsRefusal && Number != StudyFaults.LedgerUnavailable,
     };
 }

@@ -90,7 +90,7 @@ public enum AbortCode
 public static class AbortCodes
 {
     /// <summary>The fault number of a code.</summary>
-    public static FaultNumber ToFaultNumber(this AbortCode code) => (FaultNumber)(5000 + (int)code);
+    public static FaultNumber ToFaultNumber(this AbortCode code) => new(5000 + (int)code, ExitCode.Failed);
 }
 
 /// <summary>The refusal of a peer's message. Refusals are never exceptions.</summary>

@@ -510,8 +510,8 @@ public sealed class AggregationSession
         var bytes = new byte[Spec.Ring.Bytes];
         if (blob is null || blob.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) != bytes.Length
             || blob.ReadByte() != -1 || Digest.Of(bytes) != expected)
-            throw new FaultException(ExitCode.Failed, new Fault(
-                FaultNumber.BlobDamaged, "The stored sum of masked updates is not the one that was journaled.",
+            throw new FaultException(new Fault(
+                FileFaults.BlobDamaged, "The stored sum of masked updates is not the one that was journaled.",
                 $"round {Spec.Round} attempt {Spec.Attempt}", "Restore the blob, or start the next attempt."));
         return bytes;
     }

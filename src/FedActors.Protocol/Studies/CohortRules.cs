@@ -53,7 +53,7 @@ public sealed record CohortRules
 
     /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
     public Fault? CheckMinimum() => Minimum >= Thresholds.LeastHospitals ? null : new Fault(
-        FaultNumber.NotAllowedTogether,
+        InputFaults.NotAllowedTogether,
         $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
             + "other's.",
         "job.cohort.minimum", "Set it to 3 or more.");

@@ -46,7 +46,7 @@ public sealed record ResultEvidence(
         if (Answers.FirstOrDefault(answer => answer.Verdict == ResultVerdict.Differs) is not { } first)
             return null;
         var names = string.Join(", ", List(ResultVerdict.Differs));
-        return new Fault(FaultNumber.ResultDisputed,
+        return new Fault(StudyFaults.ResultDisputed,
             $"{names} computed another result than the hub. {PeerText.Safe(first.Detail)}", "",
             "Do not use the result. Check that the hub and the hospitals run the same version of FedActors. If they "
                 + "do, tell the federation's office.");
@@ -59,10 +59,10 @@ public sealed record ResultEvidence(
     {
         if (Answers.Any(answer => answer.Verdict == ResultVerdict.Computed))
             return null;
-        return new Fault(FaultNumber.ResultNotSigned, "No hospital has confirmed this result.", "",
+        return new Fault(StudyFaults.ResultNotSigned, "No hospital has confirmed this result.", "",
             "Run the job again under another name, while its hospitals are connected.");
     }
 
-    private static Fault Forged(string what) => new(FaultNumber.SignatureWrong, what, SignatureFile.Name,
+    private static Fault Forged(string what) => new(StudyFaults.SignatureWrong, what, SignatureFile.Name,
         "Do not use the result. Export it again, and tell the federation's office if the fault stays.");
 }

@@ -71,7 +71,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
     private static Signature ParseSignature(string hex) =>
         hex.Length == 0 ? default : new Signature(Convert.FromHexString(hex));
 
-    private static FaultException Damaged() => new(ExitCode.VerificationFailed, new Fault(
-        FaultNumber.SignatureWrong, "The file is damaged, or it is from another version of FedActors.", Name,
+    private static FaultException Damaged() => new(new Fault(
+        StudyFaults.SignatureWrong, "The file is damaged, or it is from another version of FedActors.", Name,
         "Export the job again."));
 }

@@ -87,12 +87,12 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     {
         _storage.Begin(reason);
         // A journal whose server is away is not damaged.
-        if (_storage.Now is { Number: FaultNumber.DatabaseUnreachable } away)
+        if (_storage.Now is { Number: PeerFaults.DatabaseUnreachable } away)
             Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
                 away.Code, PersistenceId, reason.Message);
         else
             Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
-                FaultNumber.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),
+                FileFaults.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),
                 reason.Message);
     }
 

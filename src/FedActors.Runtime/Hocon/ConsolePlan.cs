@@ -52,10 +52,10 @@ public sealed record IntranetPlan(
         if (address is null)
             return null;
         if (!System.Net.IPAddress.TryParse(plan.Listen, out _))
-            reader.Report(FaultNumber.AddressMalformed, $"'{plan.Listen}' is not an IP address.", "listen",
+            reader.Report(RuntimeFaults.AddressMalformed, $"'{plan.Listen}' is not an IP address.", "listen",
                 "Write an address of this machine, or 0.0.0.0 for all of them.");
         foreach (var key in Required.Where(key => reader.Text(key, "").Length == 0))
-            reader.Report(FaultNumber.MissingKey, $"The console on the intranet needs {key}.", key,
+            reader.Report(InputFaults.MissingKey, $"The console on the intranet needs {key}.", key,
                 "docs/consoles.md explains each key.");
         return plan;
     }

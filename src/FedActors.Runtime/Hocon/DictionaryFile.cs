@@ -15,7 +15,7 @@ public static class DictionaryFile
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
     public static DataDictionary Read(string path)
     {
-        var text = HoconStructure.ReadFile(path, FaultNumber.DataFileMissing,
+        var text = HoconStructure.ReadFile(path, InputFaults.DataFileMissing,
             "Check the name of the dictionary. 'fedactors data describe FILE --write JOB.conf' drafts one.");
         var config = JobFile.Parse(text, path);
         var faults = new List<Fault>();
@@ -59,17 +59,17 @@ public static class DictionaryFile
         var names = section.KeysAsWritten;
         if (NamePattern.FindExcess(names) is { } excess)
         {
-            section.Report(FaultNumber.ValueOutOfRange, excess, "", "Give the columns shorter names in the query.");
+            section.Report(InputFaults.ValueOutOfRange, excess, "", "Give the columns shorter names in the query.");
             return new DataDictionary();
         }
         if (names.Count == 0)
-            section.Report(FaultNumber.MissingKey, "The dictionary declares no column.", "",
+            section.Report(InputFaults.MissingKey, "The dictionary declares no column.", "",
                 "Write dictionary { age { type = number, minimum = 0, maximum = 110 } }.");
         foreach (var name in names.Where(DataDictionary.IsReserved))
-            section.Report(FaultNumber.NotAllowedTogether,
+            section.Report(InputFaults.NotAllowedTogether,
                 $"The column '{name}' has a special meaning, and no job can reach it.", name, "Remove its entry.");
         foreach (var name in names.Except(names.Distinct(StringComparer.OrdinalIgnoreCase)))
-            section.Report(FaultNumber.DuplicateName, $"'{name}' appears twice.", name, "Declare each column once.");
+            section.Report(InputFaults.DuplicateName, $"'{name}' appears twice.", name, "Declare each column once.");
         return new DataDictionary(names.Select(name => ReadColumn(section.Section(name), name)));
     }
 
@@ -101,7 +101,7 @@ public static class DictionaryFile
             Step = ReadOptional("step", 1 / Largest),
         };
         if (column.Minimum >= column.Maximum)
-            entry.Report(FaultNumber.ValueOutOfRange, "minimum is not below maximum.", "minimum", "Correct the range.");
+            entry.Report(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", "Correct the range.");
         return column;
 
         double? ReadOptional(string key, double least) => entry.Has(key) ? entry.Number(key, least, Largest) : null;
@@ -111,9 +111,9 @@ public static class DictionaryFile
     {
         var values = entry.Cells("values");
         if (values.Count == 0 && !entry.IsFaulty("values"))
-            entry.Report(FaultNumber.MissingKey, "A category needs its values.", "values", "Write values = [F, M].");
+            entry.Report(InputFaults.MissingKey, "A category needs its values.", "values", "Write values = [F, M].");
         if (values.Except(column.Missing).Count() < values.Count)
-            entry.Report(FaultNumber.DuplicateName, "A value appears twice in values and missing.", "values",
+            entry.Report(InputFaults.DuplicateName, "A value appears twice in values and missing.", "values",
                 "Name each value once.");
         return column with { Values = [.. values] };
     }

@@ -37,7 +37,7 @@ public sealed class HoconReader
             return;
         if (!value.IsObject())
         {
-            Report(FaultNumber.WrongType, $"'{Show(value)}' is not a section.",
+            Report(InputFaults.WrongType, $"'{Show(value)}' is not a section.",
                 "", "Write { ... }.");
             _isMisplaced = true;
             return;
@@ -63,7 +63,7 @@ public sealed class HoconReader
         foreach (var key in Of(config.Root.AtKey("root"), "root", file, []).Keys.Except([section, .. others]))
         {
             var meant = Reference.PathTo(key, section) ?? NearestName.Of(key, [section]);
-            faults.Add(new Fault(FaultNumber.UnknownKey, $"'{key}' is not a known key.", $"{file}: {key}",
+            faults.Add(new Fault(InputFaults.UnknownKey, $"'{key}' is not a known key.", $"{file}: {key}",
                 $"{(meant is null ? "" : $"Did you mean '{meant}'? ")}A {section} file has only one section: "
                     + $"{section} {{ ... }}."));
         }
@@ -102,7 +102,7 @@ public sealed class HoconReader
             return otherwise ?? "";
         if (IsText(value))
             return value.GetString();
-        Report(FaultNumber.WrongType, $"'{Show(value)}' is not a text.",
+        Report(InputFaults.WrongType, $"'{Show(value)}' is not a text.",
             key, "Write one word or a text in quotes.");
         return otherwise ?? "";
     }
@@ -117,7 +117,7 @@ public sealed class HoconReader
     {
         var text = Text(key);
         if (text.Length == 0 && !IsFaulty(key))
-            Report(FaultNumber.MissingKey, what, key, fix);
+            Report(InputFaults.MissingKey, what, key, fix);
         return text;
     }
 
@@ -132,11 +132,11 @@ public sealed class HoconReader
             return names.First();
         if (RemovedSettings.FindSuccessor(PathOf(key), text) is { } successor)
         {
-            Report(FaultNumber.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
+            Report(InputFaults.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
             return names.First();
         }
         var nearest = NearestName.Of(text, names);
-        Report(FaultNumber.UnknownName, $"'{text}' is not an accepted value.",
+        Report(InputFaults.UnknownName, $"'{text}' is not an accepted value.",
             key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "
                 + $"{string.Join(", ", names)}.");
         return names.First();
@@ -157,7 +157,7 @@ public sealed class HoconReader
             case "on" or "true" or "yes": return true;
             case "off" or "false" or "no": return false;
             default:
-                Report(FaultNumber.WrongType, $"'{Show(value)}' is neither on nor off.",
+                Report(InputFaults.WrongType, $"'{Show(value)}' is neither on nor off.",
                     key, "Write on or off.");
                 return otherwise ?? false;
         }
@@ -169,13 +169,13 @@ public sealed class HoconReader
             return otherwise ?? minimum;
         if (!IsText(value) || DurationOf(value.GetString().Trim()) is not { } duration)
         {
-            Report(FaultNumber.WrongType, $"'{Show(value)}' is not a duration.",
+            Report(InputFaults.WrongType, $"'{Show(value)}' is not a duration.",
                 key, "Write a number with a unit, for example 500ms, 60s, 5m or 1h.");
             return otherwise ?? minimum;
         }
         if (duration >= minimum && duration <= maximum)
             return duration;
-        Report(FaultNumber.ValueOutOfRange, $"{Show(value)} is out of range.",
+        Report(InputFaults.ValueOutOfRange, $"{Show(value)} is out of range.",
             key, $"Write a duration from {minimum.TotalSeconds:R}s to {maximum.TotalSeconds:R}s.");
         return duration < minimum ? minimum : maximum;
     }
@@ -187,7 +187,7 @@ public sealed class HoconReader
             return [];
         if (IsList(value) && value.GetArray().All(IsText))
             return [.. value.GetArray().Select(item => item.GetString())];
-        Report(FaultNumber.WrongType, $"'{Show(value)}' is not a list.", key, "Write [a, b, c].");
+        Report(InputFaults.WrongType, $"'{Show(value)}' is not a list.", key, "Write [a, b, c].");
         return [];
     }
 
@@ -204,10 +204,10 @@ public sealed class HoconReader
         foreach (var name in Texts(key))
         {
             if (!HospitalId.IsValid(name))
-                Report(FaultNumber.ValueOutOfRange, $"'{name}' is not a valid hospital name.",
+                Report(InputFaults.ValueOutOfRange, $"'{name}' is not a valid hospital name.",
                     key, $"Use 1 to {HospitalId.Longest} characters on one line.");
             else if (!seen.Add(name))
-                Report(FaultNumber.DuplicateName, $"'{name}' appears twice.", key, "Name each hospital once.");
+                Report(InputFaults.DuplicateName, $"'{name}' appears twice.", key, "Name each hospital once.");
             else
                 hospitals.Add(new HospitalId(name));
         }
@@ -221,10 +221,10 @@ public sealed class HoconReader
         foreach (var text in Texts(key))
         {
             if (!long.TryParse(text, out var number))
-                Report(FaultNumber.WrongType, $"'{text}' is not a whole number.",
+                Report(InputFaults.WrongType, $"'{text}' is not a whole number.",
                     key, $"Write whole numbers from {minimum} to {maximum}.");
             else if (number < minimum || number > maximum)
-                Report(FaultNumber.ValueOutOfRange, $"{number} is out of range.",
+                Report(InputFaults.ValueOutOfRange, $"{number} is out of range.",
                     key, $"Write whole numbers from {minimum} to {maximum}.");
             else
                 numbers.Add(number);
@@ -297,11 +297,11 @@ public sealed class HoconReader
         {
             if (RemovedSettings.FindSuccessor(PathOf(key)) is { } successor)
             {
-                Report(FaultNumber.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
+                Report(InputFaults.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
                 continue;
             }
             var nearest = NearestName.Of(key, _asked) ?? Reference.PathTo(key, _path.Split('.')[0]);
-            Report(FaultNumber.UnknownKey, $"'{key}' is not a known key.",
+            Report(InputFaults.UnknownKey, $"'{key}' is not a known key.",
                 key, nearest is null ? $"Known keys: {string.Join(", ", _asked)}." : $"Did you mean '{nearest}'?");
         }
     }
@@ -313,11 +313,11 @@ public sealed class HoconReader
         var fix = $"Write {kind} from {minimum} to {maximum}.";
         if (!IsText(value) || !T.TryParse(value.GetString(), null, out var number) || !T.IsFinite(number))
         {
-            Report(FaultNumber.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
+            Report(InputFaults.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
             return otherwise ?? minimum;
         }
         if (number < minimum || number > maximum)
-            Report(FaultNumber.ValueOutOfRange, $"{number} is out of range.", key, fix);
+            Report(InputFaults.ValueOutOfRange, $"{number} is out of range.", key, fix);
         return T.Clamp(number, minimum, maximum);
     }
 
@@ -327,7 +327,7 @@ public sealed class HoconReader
         if (Has(key))
             return true;
         if (!optional && !_isMisplaced)
-            Report(FaultNumber.MissingKey, $"The key '{key}' is missing.", key, "Add the key.");
+            Report(InputFaults.MissingKey, $"The key '{key}' is missing.", key, "Add the key.");
         return false;
     }
 

@@ -41,7 +41,7 @@ public static partial class HoconStructure
     internal static TextFault? FirstFault(string text, int mostLevels)
     {
         if (text.Length > MostCharacters)
-            return new TextFault(FaultNumber.ConfigTooLarge, 1,
+            return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
                 $"The text has more than {MostCharacters:#,0} characters.", Split);
         var open = new Stack<(char Mark, int Line, int Dots)>();
         var (line, keys, levels, dots, at) = (1, 0, 0, 0, Place.Start);
@@ -61,10 +61,10 @@ public static partial class HoconStructure
                     i = EndOf(text, i, "\n") - 1;
                     break;
                 case '$' when text.AsSpan(i).StartsWith("${"):
-                    return new TextFault(FaultNumber.ConfigRefers, line, "The text refers to another value with '${'.",
+                    return new TextFault(RuntimeFaults.ConfigRefers, line, "The text refers to another value with '${'.",
                         "Write the value itself. To write the characters '${' themselves, put the value in quotes.");
                 case 'i' when !isInList && at == Place.Start && IsInclude(text.AsSpan(i)):
-                    return new TextFault(FaultNumber.ConfigRefers, line, "The text includes another file.",
+                    return new TextFault(RuntimeFaults.ConfigRefers, line, "The text includes another file.",
                         "Copy the content of the other file here.");
                 case '[' when !isInList && at != Place.Sign:
                     return NotHocon(line, "a list does not follow 'key ='", "Write 'key = [ ... ]'.");
@@ -135,10 +135,10 @@ public static partial class HoconStructure
                 i = end + mark.Length - 1;
             }
             if (levels + dots > mostLevels)
-                return new TextFault(FaultNumber.ConfigTooLarge, line,
+                return new TextFault(RuntimeFaults.ConfigTooLarge, line,
                     $"More than {mostLevels} sections or lists are nested.", "Use fewer nested sections.");
             if (keys > MostKeys)
-                return new TextFault(FaultNumber.ConfigTooLarge, line,
+                return new TextFault(RuntimeFaults.ConfigTooLarge, line,
                     $"The text has more than {MostKeys:#,0} keys and list entries.", Split);
         }
         return open.TryPop(out var left) ? Unclosed(left.Line, $"A '{left.Mark}' is not closed.")
@@ -169,7 +169,7 @@ public static partial class HoconStructure
     private enum Place { Start, Key, Sign, Value, Closed }
 
     private static TextFault Unclosed(int line, string what) =>
-        new(FaultNumber.JobFileUnreadable, line, what, "Add the missing bracket or quote, or remove the extra one.");
+        new(RuntimeFaults.JobFileUnreadable, line, what, "Add the missing bracket or quote, or remove the extra one.");
 
     private static bool IsBesideNoName(string text, int dot) =>
         dot == 0 || " \t\r\n{},.".Contains(text[dot - 1], StringComparison.Ordinal)
@@ -180,7 +180,7 @@ public static partial class HoconStructure
         NotHocon(line, "a key has no value", "Write 'key = value' or 'key { ... }'.");
 
     private static TextFault NotHocon(int line, string what, string fix) =>
-        new(FaultNumber.JobFileUnreadable, line, $"The text is not HOCON: {what}.", fix);
+        new(RuntimeFaults.JobFileUnreadable, line, $"The text is not HOCON: {what}.", fix);
 
     private static bool IsInclude(ReadOnlySpan<char> text)
     {

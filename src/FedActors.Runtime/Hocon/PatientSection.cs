@@ -20,7 +20,7 @@ public static class PatientSection
         var database = data.Text("source", PatientSource.Files);
         var connection = data.Text("connection-file", "");
         if (database != PatientSource.Files && connection.Length == 0)
-            data.Report(FaultNumber.MissingKey, $"The database '{database}' needs a connection.", "connection-file",
+            data.Report(InputFaults.MissingKey, $"The database '{database}' needs a connection.", "connection-file",
                 "Name a file with the connection string, for example: Host=db;Database=omop;Username=reader.");
         var words = data.Section("words");
         var story = new DataStory(
@@ -48,7 +48,7 @@ public static class PatientSection
     internal static ImmutableArray<DatasetPlan> ReadDatasets(HoconReader section, bool hasLedger)
     {
         if (section.Keys.Count == 0)
-            section.Report(FaultNumber.MissingKey, "The hospital has no dataset.", "",
+            section.Report(InputFaults.MissingKey, "The hospital has no dataset.", "",
                 "Write datasets { NAME { query = \"SELECT * FROM 'patients.csv'\", dictionary = FILE } }.");
         return [.. section.Keys.Select(ReadDataset)];
 
@@ -64,7 +64,7 @@ public static class PatientSection
     {
         if (data.Has("query") == data.Has("query-file"))
         {
-            data.Report(data.Has("query") ? FaultNumber.NotAllowedTogether : FaultNumber.MissingKey,
+            data.Report(data.Has("query") ? InputFaults.NotAllowedTogether : InputFaults.MissingKey,
                 data.Has("query")
                     ? "Both query and query-file are set."
                     : "There is no query that presents the patients.",
@@ -85,7 +85,7 @@ public static class PatientSection
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            data.Report(FaultNumber.DataFileMissing, $"The file cannot be read: {path}.",
+            data.Report(InputFaults.DataFileMissing, $"The file cannot be read: {path}.",
                 key, "Check the name of the file. A relative name starts at the folder of this file.");
             return "";
         }
@@ -100,7 +100,7 @@ public static class PatientSection
             if (Digest.TryParse(text, out var sum))
                 sums[file] = sum;
             else
-                section.Report(FaultNumber.WrongType, "The value is not a SHA-256.", file, "Write 64 hex digits.");
+                section.Report(InputFaults.WrongType, "The value is not a SHA-256.", file, "Write 64 hex digits.");
         }
         section.Done();
         return sums.ToImmutable();

@@ -22,7 +22,7 @@ public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
         Uri? address = null;
         if (text is not ("system" or "none") && !reader.IsFaulty("address")
             && !(Uri.TryCreate(text, UriKind.Absolute, out address) && address is { Scheme: "http", UserInfo: "" }))
-            reader.Report(FaultNumber.AddressMalformed, "This is not the address of a proxy.", "address",
+            reader.Report(RuntimeFaults.AddressMalformed, "This is not the address of a proxy.", "address",
                 "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
         return new ProxyPlan(address, user, file) { IsNone = text == "none" };
     }

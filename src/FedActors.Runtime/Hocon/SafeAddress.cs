@@ -15,7 +15,7 @@ internal static class SafeAddress
         if (Uri.TryCreate(text, UriKind.Absolute, out var address)
             && address is { Scheme: "https" } or { Scheme: "http", IsLoopback: true })
             return address;
-        reader.Report(FaultNumber.AddressMalformed, "This is not an https address.", key,
+        reader.Report(RuntimeFaults.AddressMalformed, "This is not an https address.", key,
             "Write https://HOST/PATH in quotes. Only a service on this machine may use http.");
         return null;
     }

@@ -15,10 +15,10 @@ public static class StorageSection
             Needed("database"), Needed("user"), server.FilePath("password-file"), server.Switch("tls"),
             server.FilePath("root-certificate"));
         if (Fault.MayHoldPassword(plan.Host))
-            server.Report(FaultNumber.AddressMalformed, "This is not the name of a host.", "host",
+            server.Report(RuntimeFaults.AddressMalformed, "This is not the name of a host.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
         else if (!plan.Tls && !IsLoopback(plan.Host))
-            server.Report(FaultNumber.DatabaseUnencrypted,
+            server.Report(RuntimeFaults.DatabaseUnencrypted,
                 $"The connection to the database at '{plan.Host}' would not be encrypted.",
                 "tls", "Turn TLS on at the server and set tls = on. Only a database on this machine may "
                     + "be used without TLS.");

@@ -29,7 +29,7 @@ public static class TrainerSection
         var folder = reader.Folder;
         var (command, meets) = (reader.Texts("command").ToImmutableArray(), reader.FilePath("folder", ""));
         if (command.IsEmpty == (meets.Length == 0))
-            reader.Report(command.IsEmpty ? FaultNumber.MissingKey : FaultNumber.NotAllowedTogether,
+            reader.Report(command.IsEmpty ? InputFaults.MissingKey : InputFaults.NotAllowedTogether,
                 command.IsEmpty
                     ? "Nothing says how the program starts."
                     : "The node cannot both start the program and wait for the hospital to start it.", "command",
@@ -40,10 +40,10 @@ public static class TrainerSection
             ? reader.Texts("files").ToImmutableArray()
             : [.. command.Where(word => !Path.IsPathRooted(word) && File.Exists(Path.Combine(folder, word)))];
         foreach (var file in files.Where(file => !File.Exists(Path.Combine(folder, file))))
-            reader.Report(FaultNumber.DataFileMissing, $"There is no file '{file}'.", "files",
+            reader.Report(InputFaults.DataFileMissing, $"There is no file '{file}'.", "files",
                 "List the files of the program. Relative names start at the folder of this file.");
         foreach (var outside in files.Where(file => Path.IsPathRooted(file) || file.Split('/', '\\').Contains("..")))
-            reader.Report(FaultNumber.ValueOutOfRange, $"'{outside}' is not below the folder of this file.", "files",
+            reader.Report(InputFaults.ValueOutOfRange, $"'{outside}' is not below the folder of this file.", "files",
                 "Put the program's files beside this file, or below its folder.");
         var program = new TrainerProgram(name, command, $"{reader.File}: {reader.PathOf()}")
         {
@@ -61,7 +61,7 @@ public static class TrainerSection
                 TimeSpan.FromMinutes(10)),
         };
         if (files.IsEmpty && program.Approved is [_, ..])
-            reader.Report(FaultNumber.NotAllowedTogether, "The program has no files, so no SHA-256 can identify it.",
+            reader.Report(InputFaults.NotAllowedTogether, "The program has no files, so no SHA-256 can identify it.",
                 "sha256", "Put its files beside this file, and list them in files. Else any version would run.");
         reader.Done();
         return program;
@@ -75,7 +75,7 @@ public static class TrainerSection
             if (Digest.TryParse(text, out var version))
                 versions.Add(version);
             else
-                reader.Report(FaultNumber.WrongType, "An entry is not a SHA-256.", "sha256", "Write 64 hex digits.");
+                reader.Report(InputFaults.WrongType, "An entry is not a SHA-256.", "sha256", "Write 64 hex digits.");
         }
         return versions.ToImmutable();
     }
@@ -85,10 +85,10 @@ public static class TrainerSection
         foreach (var name in reader.Keys)
         {
             if (!IsVariableName(name))
-                reader.Report(FaultNumber.ValueOutOfRange, "The key is not the name of an environment variable.", name,
+                reader.Report(InputFaults.ValueOutOfRange, "The key is not the name of an environment variable.", name,
                     "Use letters, digits and '_', and do not begin with a digit.");
             else if (OwnVariables.Contains(name) || name.StartsWith("FEDACTORS_", StringComparison.Ordinal))
-                reader.Report(FaultNumber.ValueOutOfRange, $"The node sets {name} itself.", name,
+                reader.Report(InputFaults.ValueOutOfRange, $"The node sets {name} itself.", name,
                     "Remove the key. The trainer's key gpus gives the program GPUs.");
         }
         return reader.Keys.ToImmutableSortedDictionary(

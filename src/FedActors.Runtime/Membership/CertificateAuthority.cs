@@ -61,7 +61,7 @@ public sealed class CertificateAuthority
         string folder, string federation, ImmutableArray<HostPort> hubs, string? passphrase, TimeProvider clock)
     {
         if (File.Exists(Path.Combine(folder, RootKeyName)))
-            throw new FaultException(new Fault(FaultNumber.FolderTaken, "This folder already holds a federation.",
+            throw new FaultException(new Fault(RuntimeFaults.FolderTaken, "This folder already holds a federation.",
                 folder, "Choose another folder. The root of a federation is created only once."));
         CheckName(federation);
         PrivateFile.MakeFolder(folder);
@@ -81,7 +81,7 @@ public sealed class CertificateAuthority
     public static CertificateAuthority Open(string folder, Func<string?> askPassphrase, TimeProvider clock)
     {
         var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateName), new Fault(
-            FaultNumber.IdentityUnreadable, "There is no federation in this folder.",
+            RuntimeFaults.IdentityUnreadable, "There is no federation in this folder.",
             folder, "Create a federation with 'fedactors office init', or name its folder with --office."));
         using var key = RootKeyFile.Read(Path.Combine(folder, RootKeyName), askPassphrase);
         using var root = Certificates.Parse(stored.Root);
@@ -157,7 +157,7 @@ public sealed class CertificateAuthority
     public byte[] Issue(TimeSpan lifetime)
     {
         if (State.List.Members.All(member => member.Role != Role.Hub))
-            throw new FaultException(new Fault(FaultNumber.UnknownMember,
+            throw new FaultException(new Fault(RuntimeFaults.UnknownMember,
                 "No members file was written, because the hub is not a member yet.", _folder,
                 "Run 'fedactors join hub.invite' on the hub's machine, and admit the request that it writes."));
         var now = _clock.GetUtcNow();
@@ -171,7 +171,7 @@ public sealed class CertificateAuthority
     {
         if (!genuine.Any(other => other.Serial == request.Serial && other.Key != request.Key))
             return null;
-        return new Fault(FaultNumber.InvitationUsedTwice,
+        return new Fault(RuntimeFaults.InvitationUsedTwice,
             $"Several keys ask to join with the invitation of '{request.Name}'. It may be stolen.", request.Name,
             "Ask the member for its code by telephone. Then admit only this request, with --code.");
     }
@@ -194,7 +194,7 @@ public sealed class CertificateAuthority
     private static void CheckName(string name)
     {
         if (!HospitalId.IsPlain(name))
-            throw new FaultException(new Fault(FaultNumber.ValueOutOfRange,
+            throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"'{name}' is not a valid name for a member or a federation.",
                 "command line", "Use 1 to 64 letters, digits, '-', '_' or '.', the first a letter or a digit."));
     }

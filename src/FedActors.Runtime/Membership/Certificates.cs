@@ -119,7 +119,7 @@ public static class Certificates
     {
         var name = NameOf(certificate);
         if (now < certificate.NotBefore || now > certificate.NotAfter)
-            return new Fault(FaultNumber.CertificateOutOfDate,
+            return new Fault(RuntimeFaults.CertificateOutOfDate,
                 $"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} "
                     + $"to {certificate.NotAfter.ToUniversalTime():u}.",
                 where,
@@ -128,14 +128,14 @@ public static class Certificates
         using var chain = new X509Chain { ChainPolicy = PolicyOf(root) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
         if (!chain.Build(certificate))
-            return new Fault(FaultNumber.CertificateUntrusted,
+            return new Fault(RuntimeFaults.CertificateUntrusted,
                 $"The certificate of '{name}' was not signed by '{NameOf(root)}'.",
                 where, "Join with an invitation from this federation's office.");
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .SelectMany(extension => extension.EnhancedKeyUsages.Cast<Oid>());
         if (usages.Any(oid => oid.Value == usage))
             return null;
-        return new Fault(FaultNumber.CertificateWrongUsage,
+        return new Fault(RuntimeFaults.CertificateWrongUsage,
             $"The certificate of '{name}' may not {(usage == ServerUsage ? "accept" : "open")} connections.",
             where, "Only the hub's certificate can accept connections. Use this member's own identity folder.");
     }

@@ -43,7 +43,7 @@ public sealed class IdentityFolder(string path)
     /// <exception cref="FaultException">FA-7012: nobody has joined in this folder.</exception>
     public IdentityOwner ReadOwner()
     {
-        var unreadable = new Fault(FaultNumber.IdentityUnreadable, "This is not the identity folder of a member.",
+        var unreadable = new Fault(RuntimeFaults.IdentityUnreadable, "This is not the identity folder of a member.",
             path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes.");
         var owner = MembershipJson.Read<IdentityOwner>(OwnerPath, unreadable);
         return Digest.TryParse(owner.Fingerprint, out _) ? owner : throw new FaultException(unreadable);
@@ -63,12 +63,12 @@ public sealed class IdentityFolder(string path)
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = Certificates.Parse(invitation.Certificate);
         if (Certificates.FaultOf(certificate, root, Certificates.ClientUsage, now, "") is { } fault)
-            throw new FaultException(new Fault(FaultNumber.InvitationUnusable,
+            throw new FaultException(new Fault(RuntimeFaults.InvitationUnusable,
                 $"The invitation cannot be used. {fault.What}", $"{invitation.Name}.invite",
                 "Check this machine's clock. If it is right, ask the federation's office for a new invitation."));
         var owner = new IdentityOwner(invitation.Name, invitation.Role, $"{Certificates.ComputeFingerprint(root)}");
         if (File.Exists(OwnerPath) && ReadOwner() != owner)
-            throw new FaultException(new Fault(FaultNumber.FolderTaken,
+            throw new FaultException(new Fault(RuntimeFaults.FolderTaken,
                 "This folder belongs to another member, or to another federation.", path, "Choose another folder."));
         PrivateFile.MakeFolder(path);
         if (!File.Exists(KeyFile))
@@ -99,7 +99,7 @@ public sealed class IdentityFolder(string path)
     {
         var file = Verify(bytes, where);
         if (CheckVersion(file, ReadStoredVersion(), where) is { } older)
-            throw new FaultException(ExitCode.VerificationFailed, older);
+            throw new FaultException(older);
         Store(file);
         FinishJoining(file);
         return file;
@@ -120,7 +120,7 @@ public sealed class IdentityFolder(string path)
     {
         if (file.List.Version >= known)
             return null;
-        return new Fault(FaultNumber.MembersFileOlder,
+        return new Fault(RuntimeFaults.MembersFileOlder,
             $"The members file has version {file.List.Version}, but this member already knows version {known}. The "
                 + "older file may admit revoked members.", where, "Get the newest file from the federation's office.");
     }
@@ -143,7 +143,7 @@ public sealed class IdentityFolder(string path)
         {
             return ReadMembers()?.List.Version ?? 0;
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.MembersFileForged)
+        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileForged)
         {
             return 0;
         }

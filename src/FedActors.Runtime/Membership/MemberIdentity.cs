@@ -82,8 +82,8 @@ public sealed class MemberIdentity : IDisposable
         if (members?.Revokes(publicKey) == true)
             throw new FaultException(ExplainRevocation(owner.Name, path));
         if (members is null || folder.IsWaiting)
-            throw new FaultException(ExitCode.NotReady, ExplainWaiting(folder));
-        throw new FaultException(new Fault(FaultNumber.KeyOfAnother,
+            throw new FaultException(ExplainWaiting(folder));
+        throw new FaultException(new Fault(RuntimeFaults.KeyOfAnother,
             $"The members file does not name '{owner.Name}' with this private key.", folder.KeyFile,
             "Restore the key that 'fedactors join' made, or join again with a new invitation."));
     }
@@ -104,7 +104,7 @@ public sealed class MemberIdentity : IDisposable
     }
 
     /// <summary>FA-7202: the office has not admitted the owner of this folder yet.</summary>
-    public static Fault ExplainWaiting(IdentityFolder folder) => new(FaultNumber.NotAdmitted,
+    public static Fault ExplainWaiting(IdentityFolder folder) => new(RuntimeFaults.NotAdmitted,
         $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
         "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
             + "its first file with 'fedactors members import'.");
@@ -116,7 +116,7 @@ public sealed class MemberIdentity : IDisposable
         if (CheckCertificate(now) is { } invalid)
             faults.Add(invalid);
         if (Role != (plan.Role == NodeRole.Hub ? Role.Hub : Role.Hospital))
-            faults.Add(new Fault(FaultNumber.IdentityOfAnotherRole,
+            faults.Add(new Fault(RuntimeFaults.IdentityOfAnotherRole,
                 $"'{Name}' has joined with the role {Names.Of(Role)}.", $"{plan.File}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
         var mark = Path.Combine(plan.Data, NewestName);
@@ -145,14 +145,14 @@ public sealed class MemberIdentity : IDisposable
                 ? "The member asks for a new one by itself. The hub's operator runs 'fedactors members pull', and the "
                     + "office admits the request."
                 : "The members file has a newer certificate. Restart this node, so that the cluster uses it too.";
-            yield return new Fault(FaultNumber.CertificateExpiresSoon,
+            yield return new Fault(RuntimeFaults.CertificateExpiresSoon,
                 $"The certificate of '{Name}' expires on {until:u}.", Folder.Location, fix);
         }
         var members = Members;
         if (members.CheckExpiry(now) is { } expired)
             yield return expired;
         else if (members.List.Expires - now < Certificates.Notice)
-            yield return new Fault(FaultNumber.MembersFileExpiresSoon,
+            yield return new Fault(RuntimeFaults.MembersFileExpiresSoon,
                 $"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then.",
                 Folder.MembersPath,
                 "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'.");
@@ -178,7 +178,7 @@ public sealed class MemberIdentity : IDisposable
         lock (_gate)
         {
             if (IdentityFolder.CheckVersion(file, Members.List.Version, where) is { } older)
-                throw new FaultException(ExitCode.VerificationFailed, older);
+                throw new FaultException(older);
             if (file.List.Version == Members.List.Version)
                 return false;
             if (file.Find(Name, SiteKey.Public) is { } own && own.Serial != Certificate.SerialNumber)
@@ -218,13 +218,13 @@ public sealed class MemberIdentity : IDisposable
                 Remember();
             }
         }
-        catch (FaultException e) when (e.Faults[0].Number == FaultNumber.MembersFileOlder)
+        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileOlder)
         {
             // Another process has stored an even newer file.
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.MembersFileNotStored,
+            throw new FaultException(new Fault(RuntimeFaults.MembersFileNotStored,
                 $"The members file of version {Roster.Version} is in use, but cannot be stored. A restart loses it.",
                 Folder.MembersPath, "Let this user write the folder, and free some space. Then import the file."));
         }
@@ -258,7 +258,7 @@ public sealed class MemberIdentity : IDisposable
         }
     }
 
-    private static Fault ExplainRevocation(string name, string where) => new(FaultNumber.CertificateRevoked,
+    private static Fault ExplainRevocation(string name, string where) => new(RuntimeFaults.CertificateRevoked,
         $"The office has revoked or replaced the key of '{name}'.", where,
         "Ask the federation's office for the reason. To return, move the identity folder away and join again.");
 }

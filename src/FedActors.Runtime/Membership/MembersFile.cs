@@ -75,7 +75,7 @@ public sealed class MembersFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(FaultNumber.IdentityUnreadable, "The members file cannot be read.",
+            throw new FaultException(new Fault(RuntimeFaults.IdentityUnreadable, "The members file cannot be read.",
                 path, "Give the file that 'fedactors office admit' wrote. Check that this user may read it."));
         }
     }
@@ -107,7 +107,7 @@ public sealed class MembersFile
     {
         if (now <= List.Expires)
             return null;
-        return new Fault(FaultNumber.MembersFileExpired,
+        return new Fault(RuntimeFaults.MembersFileExpired,
             $"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. Hospitals release "
                 + "nothing until they have a newer file.", UsualName,
             "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'. If the "
@@ -135,8 +135,8 @@ public sealed class MembersFile
         };
     }
 
-    private static FaultException Forged(string what, string where) => new(ExitCode.VerificationFailed, new Fault(
-        FaultNumber.MembersFileForged, what, where,
+    private static FaultException Forged(string what, string where) => new(new Fault(
+        RuntimeFaults.MembersFileForged, what, where,
         "Do not use this file. Get it again from the federation's office, and compare the fingerprint by telephone."));
 
     private sealed record SignedList(string Schema, MembersList List, string Root, string Signature);

@@ -17,11 +17,11 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     public Fault? CheckInvitation(string name, Role role)
     {
         if (List.Find(name) is { } member && member.Role != role)
-            return new Fault(FaultNumber.NameTaken, $"'{name}' is already a member with another role.", name,
+            return new Fault(RuntimeFaults.NameTaken, $"'{name}' is already a member with another role.", name,
                 "Choose another name, or revoke the member first.");
         var hub = List.Members.FirstOrDefault(one => one.Role == Role.Hub);
         if (role == Role.Hub && hub is not null && hub.Name != name)
-            return new Fault(FaultNumber.NameTaken, $"The federation already has the hub '{hub.Name}'.", name,
+            return new Fault(RuntimeFaults.NameTaken, $"The federation already has the hub '{hub.Name}'.", name,
                 $"To give the hub a new key, invite '{hub.Name}' again. All nodes of a hub share one identity.");
         return null;
     }
@@ -45,7 +45,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     {
         var name = PeerText.Safe(request.Name);
         if (List.Revoked.Any(revocation => revocation.Key == request.Key))
-            return new Fault(FaultNumber.CertificateRevoked, $"The key of '{name}' is revoked.", name,
+            return new Fault(RuntimeFaults.CertificateRevoked, $"The key of '{name}' is revoked.", name,
                 "The member must move its identity folder away, and join with a new invitation.");
         if (request.InvitationSignature is null)
         {
@@ -53,20 +53,20 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
             return isMember && request.IsSigned(fingerprint, oneTimeKey: null) ? null : Forged(name);
         }
         if (List.UsedInvitations.Contains(request.Serial))
-            return new Fault(FaultNumber.InvitationUsedTwice,
+            return new Fault(RuntimeFaults.InvitationUsedTwice,
                 $"The invitation of '{name}' was already used for another key.", name,
                 "Ask the member for its code. If the admitted key is not the member's, revoke it and invite again.");
         if (FindInvitation(request) is not { } invitation)
-            return new Fault(FaultNumber.InvitationUnusable, $"The office has no open invitation for '{name}'.", name,
+            return new Fault(RuntimeFaults.InvitationUnusable, $"The office has no open invitation for '{name}'.", name,
                 "A newer invitation or a revocation may have cancelled it. If the office never invited this name, "
                     + "somebody has forged the request.");
         if (!request.IsSigned(fingerprint, Certificates.ParseKey(invitation.OneTimeKey)))
             return Forged(name);
         if (now > invitation.Until)
-            return new Fault(FaultNumber.InvitationUnusable,
+            return new Fault(RuntimeFaults.InvitationUnusable,
                 $"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}.", name, "Invite it again.");
         if (List.Members.Any(member => member.Key == request.Key && member.Name != request.Name))
-            return new Fault(FaultNumber.NameTaken, $"Another member already has the key of '{name}'.", name,
+            return new Fault(RuntimeFaults.NameTaken, $"Another member already has the key of '{name}'.", name,
                 "Each member must join with its own identity folder.");
         return CheckInvitation(invitation.Name, invitation.Role);
     }
@@ -92,10 +92,10 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     public Fault? CheckRevocation(string name)
     {
         if (List.Find(name) is { Role: Role.Hub })
-            return new Fault(FaultNumber.UnknownMember, "The hub cannot be revoked, only replaced.", name,
+            return new Fault(RuntimeFaults.UnknownMember, "The hub cannot be revoked, only replaced.", name,
                 "Invite the hub again, and admit its new key. This revokes the old key.");
         if (List.Find(name) is null && Invitations.All(invitation => invitation.Name != name))
-            return new Fault(FaultNumber.UnknownMember, $"'{name}' is neither a member nor invited.", name,
+            return new Fault(RuntimeFaults.UnknownMember, $"'{name}' is neither a member nor invited.", name,
                 $"The members are: {string.Join(", ", List.Members.Select(member => member.Name))}.");
         return null;
     }
@@ -121,7 +121,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
         return Invitations.FirstOrDefault(one => one.Serial == request.Serial && one.Name == request.Name);
     }
 
-    private static Fault Forged(string name) => new(FaultNumber.RequestMalformed,
+    private static Fault Forged(string name) => new(RuntimeFaults.RequestMalformed,
         $"The request of '{name}' has neither the signature of an invitation nor that of a member.", name,
         "Somebody has forged or changed the request. Ask the hub's operator where it comes from.");
 }

@@ -37,7 +37,7 @@ internal static class RootKeyFile
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             key.Dispose();
-            throw new FaultException(new Fault(FaultNumber.PassphraseWrong,
+            throw new FaultException(new Fault(RuntimeFaults.PassphraseWrong,
                 "The passphrase of the office's key is missing or wrong.", path,
                 "Type it at a terminal, or set FEDACTORS_PASSPHRASE or FEDACTORS_PASSPHRASE_FILE."));
         }

@@ -45,7 +45,7 @@ internal static class JournalFormat
         var found = ReadVersion(connection, listTables);
         if (found is null or Version)
             return;
-        throw new FaultException(new Fault(FaultNumber.JournalOfAnotherVersion,
+        throw new FaultException(new Fault(RuntimeFaults.JournalOfAnotherVersion,
             $"Another version of FedActors wrote this journal. It has format {found}, and this program reads only "
                 + $"format {Version}. The journal was not changed.",
             where,

@@ -43,7 +43,7 @@ public sealed class PostgresDatabase : StateDatabase
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
-                throw Refused(ExitCode.BadInput, FaultNumber.DatabaseNotDurable,
+                throw Refused(ExitCode.BadInput, RuntimeFaults.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
                         + "could lose committed data.",
                     "host",
@@ -56,15 +56,15 @@ public sealed class PostgresDatabase : StateDatabase
             {
                 PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
                     LoginRefused(e.MessageText),
-                PostgresErrorCodes.InvalidCatalogName => Refused(ExitCode.BadInput, FaultNumber.DatabaseMissing,
+                PostgresErrorCodes.InvalidCatalogName => Refused(ExitCode.BadInput, RuntimeFaults.DatabaseMissing,
                     $"The server has no database '{plan.Database}'.", "database",
                     $"Create the database with 'createdb --owner={plan.User} {plan.Database}', or correct the name."),
                 PostgresErrorCodes.InsufficientPrivilege =>
-                Refused(ExitCode.BadInput, FaultNumber.DatabaseRightsMissing,
+                Refused(ExitCode.BadInput, RuntimeFaults.DatabaseRightsMissing,
                     $"User '{plan.User}' may not create or write tables in the database: {e.MessageText}.", "user",
                     $"Make the user the owner of the database: ALTER DATABASE {plan.Database} OWNER TO {plan.User}."),
                 PostgresErrorCodes.CannotConnectNow => Unreachable(e.MessageText),
-                _ => Refused(ExitCode.CannotConnect, FaultNumber.DatabaseFailed,
+                _ => Refused(ExitCode.CannotConnect, RuntimeFaults.DatabaseFailed,
                 $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
                     "Read the server's log. The node needs a database that it may write."),
             };
@@ -76,7 +76,7 @@ public sealed class PostgresDatabase : StateDatabase
         catch (NpgsqlException e) when (e.GetBaseException() is AuthenticationException
             || e.Message.Contains("SSL", StringComparison.Ordinal))
         {
-            throw Refused(ExitCode.CannotConnect, FaultNumber.DatabaseTlsFailed,
+            throw Refused(ExitCode.CannotConnect, RuntimeFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {e.GetBaseException().Message.TrimEnd('.')}.",
                 "tls",
                 "Set root-certificate to the root of the server's certificate. Set host to the name "
@@ -88,16 +88,16 @@ public sealed class PostgresDatabase : StateDatabase
         }
         catch (NpgsqlException e)
         {
-            throw Refused(ExitCode.CannotConnect, FaultNumber.DatabaseFailed,
+            throw Refused(ExitCode.CannotConnect, RuntimeFaults.DatabaseFailed,
                 $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
                 "Read the server's log. The node needs a database that it may write.");
         }
 
-        FaultException Unreachable(string reason) => Refused(ExitCode.CannotConnect, FaultNumber.DatabaseUnreachable,
+        FaultException Unreachable(string reason) => Refused(ExitCode.CannotConnect, PeerFaults.DatabaseUnreachable,
             $"The database does not answer at {plan.Host}:{plan.Port}: {reason.TrimEnd('.')}.", "host",
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
-        FaultException LoginRefused(string reason) => Refused(ExitCode.BadInput, FaultNumber.DatabaseLoginRefused,
+        FaultException LoginRefused(string reason) => Refused(ExitCode.BadInput, RuntimeFaults.DatabaseLoginRefused,
             $"The server refused the login of '{plan.User}': {reason.TrimEnd('.')}.", plan.PasswordFile.Length > 0
             ? "password-file" : "user",
             "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "

@@ -103,7 +103,7 @@ public static class PrivateFile
         }
 
         FaultException Unreadable(string what, string fix) =>
-            new(new Fault(FaultNumber.PasswordUnreadable, what, path, fix));
+            new(new Fault(RuntimeFaults.PasswordUnreadable, what, path, fix));
     }
 
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
@@ -118,7 +118,7 @@ public static class PrivateFile
     public static ECDsa Read(string path)
     {
         if (IsOpenToOthers(path))
-            throw new FaultException(new Fault(FaultNumber.KeyReadableByOthers,
+            throw new FaultException(new Fault(RuntimeFaults.KeyReadableByOthers,
                 "Other users of this machine can read the private key.",
                 path, $"Run 'chmod 600 {path}'. If others may have read the key, ask the federation's office to "
                     + "revoke it."));
@@ -138,7 +138,7 @@ public static class PrivateFile
             var fix = e is UnauthorizedAccessException
                 ? $"Make the user that runs the node the owner of the file: chown {Environment.UserName} {path}"
                 : "Restore the key that 'fedactors join' made on this machine. Nobody else has the key.";
-            throw new FaultException(new Fault(FaultNumber.KeyUnreadable, what, path, fix));
+            throw new FaultException(new Fault(RuntimeFaults.KeyUnreadable, what, path, fix));
         }
     }
 

@@ -42,7 +42,7 @@ public class SqliteDatabase : StateDatabase
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The journal cannot be opened: {e.Message.TrimEnd('.')}.", path,
                 "Choose a folder that this user may write, on a disk with free space. Committed data stay readable."));
         }

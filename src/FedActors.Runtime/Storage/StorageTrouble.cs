@@ -36,7 +36,7 @@ public sealed class StorageTrouble : IExtension
     /// <summary>Records that a read succeeded. A full disk stays a fault, because it can still be read.</summary>
     public void EndWithRead()
     {
-        if (_fault?.Number != FaultNumber.DiskLow)
+        if (_fault?.Number != RuntimeFaults.DiskLow)
             _fault = null;
     }
 
@@ -51,15 +51,15 @@ public sealed class StorageTrouble : IExtension
         PostgresException refused when !refused.IsTransient =>
             Other(refused.MessageText),
         NpgsqlException or SocketException or TimeoutException or OpenCircuitException => new Fault(
-            FaultNumber.DatabaseUnreachable, "The hub's database does not answer.", "node.storage",
+            PeerFaults.DatabaseUnreachable, "The hub's database does not answer.", "node.storage",
             "Start the database server, or repair the connection to it. The jobs then continue by themselves."),
         _ => Other(cause.Message),
     };
 
-    private static Fault Full => new(FaultNumber.DiskLow, "The disk of the hub's database is full.", "node.data",
+    private static Fault Full => new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "node.data",
         "Free some space on it. The jobs then continue by themselves.");
 
-    private static Fault Other(string message) => new(FaultNumber.JournalFailed,
+    private static Fault Other(string message) => new(FileFaults.JournalFailed,
         $"The hub's database cannot be read or written: {message.TrimEnd('.')}.", "node.storage",
         "Read the hub's log. The jobs continue by themselves once the database can be written.");
 

@@ -110,7 +110,7 @@ public sealed class MembershipClient : IDisposable
             }
             catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ProxyAuthenticationRequired)
             {
-                throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.ProxyLoginNeeded,
+                throw new FaultException(new Fault(RuntimeFaults.ProxyLoginNeeded,
                     "The proxy demands a login, or refuses the one it got.", $"{hub}",
                     "A hospital sets node.hospital.proxy.user and password-file. A person sets HTTPS_PROXY."));
             }
@@ -123,7 +123,7 @@ public sealed class MembershipClient : IDisposable
                 reason = "The hub does not answer in time.";
             }
         }
-        throw new FaultException(ExitCode.CannotConnect, new Fault(FaultNumber.HubUnreachable, reason,
+        throw new FaultException(new Fault(RuntimeFaults.HubUnreachable, reason,
             string.Join(", ", hubs), "Check that the hub runs, and that firewall and proxy allow this address."));
     }
 
@@ -137,7 +137,7 @@ public sealed class MembershipClient : IDisposable
         _ => "The hub ended the connection. It does so if a certificate or an invitation is revoked or has expired.",
     };
 
-    private static FaultException InvitationIsUsed(HostPort hub) => new(ExitCode.Refused, new Fault(
-        FaultNumber.InvitationUsedTwice, "Another key has already used this invitation.", $"{hub}",
+    private static FaultException InvitationIsUsed(HostPort hub) => new(new Fault(
+        RuntimeFaults.InvitationUsedTwice, "Another key has already used this invitation.", $"{hub}",
         "If you did not join with it before, it was stolen: call the federation's office now. Ask for a new one."));
 }

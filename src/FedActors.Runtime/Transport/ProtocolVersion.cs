@@ -20,7 +20,7 @@ internal static class ProtocolVersion
     {
         if (version == Current)
             return null;
-        return new Fault(FaultNumber.PeerOfAnotherVersion,
+        return new Fault(RuntimeFaults.PeerOfAnotherVersion,
             $"{peer} runs another version of FedActors. It uses protocol {version ?? Unnamed}, and this node uses "
                 + $"protocol {Current}.",
             "", "Install the same version at the hub and at all hospitals.");

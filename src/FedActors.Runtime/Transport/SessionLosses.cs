@@ -25,7 +25,7 @@ internal sealed class SessionLosses
     public Fault? Add(HospitalId hospital, DateTimeOffset now)
     {
         (_count, _last) = (now - _last < Soon ? _count + 1 : 1, now);
-        return _count != Suspicious ? null : new Fault(FaultNumber.KeyUsedTwice,
+        return _count != Suspicious ? null : new Fault(RuntimeFaults.KeyUsedTwice,
             $"{hospital} loses its session again and again. Probably two nodes use its key.", "",
             $"Stop one of the nodes. If {hospital} runs only one node, its key may be stolen: suspend the hospital, "
                 + "and revoke the key.");

@@ -100,7 +100,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         {
             var top = Path.GetRelativePath(PathOf(""), PathOf(name)).Split(Path.DirectorySeparatorChar)[0];
             if (taken.Contains(top))
-                throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+                throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                     $"The job has a file or folder '{top}', but a node needs this name itself.", program.Where,
                     "Rename the file or folder."));
         }

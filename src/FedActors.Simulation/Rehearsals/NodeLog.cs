@@ -23,7 +23,7 @@ public static partial class NodeLog
 
     /// <summary>Whether the node did not start because another process has its folder.</summary>
     public static bool RunsAlready(IEnumerable<string> lines) =>
-        lines.Any(line => line.Contains(FaultNumber.NodeFolderInUse.Code(), StringComparison.Ordinal));
+        lines.Any(line => line.Contains(HospitalFaults.NodeFolderInUse.Code(), StringComparison.Ordinal));
 
     /// <summary>FA-8001 for a node that has ended.</summary>
     public static Fault ExplainEnd(string node, int exitCode, IEnumerable<string> lines, string logFile)
@@ -41,7 +41,7 @@ public static partial class NodeLog
     public static Fault ExplainError(string node, IEnumerable<string> lines, string logFile) =>
         Failure($"Node {node} failed. {LastProblems(lines)}", logFile);
 
-    private static Fault Failure(string what, string logFile) => new(FaultNumber.RehearsalNodeFailed,
+    private static Fault Failure(string what, string logFile) => new(SimulationFaults.RehearsalNodeFailed,
         what.TrimEnd(), logFile, "Read the node's log, correct the cause, and rehearse again.");
 
     private static string LastProblems(IEnumerable<string> lines)

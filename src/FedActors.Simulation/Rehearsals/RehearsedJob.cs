@@ -58,7 +58,7 @@ public sealed class RehearsedJob
         var file = JobFile.Open(options.JobFile, options.Overrides);
         var written = file.ReadOrThrow();
         if (written.StartFrom is { } earlier)
-            throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+            throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
                 $"Rehearse '{earlier}' with --keep. "
@@ -66,7 +66,7 @@ public sealed class RehearsedJob
         var isStatistics = written.IsSum;
         var opened = SimulatedJob.Open(options, isStatistics, cancel);
         if (opened.Program is { Command.IsEmpty: true } attached)
-            throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+            throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 "A rehearsal starts one program for each hospital, but the job gives no command.", attached.Where,
                 "Write command = [python3, train.py] instead of folder."));
         var job = new RehearsedJob(file, opened, isStatistics ? null : SimulatedJob.Complete(opened, options));

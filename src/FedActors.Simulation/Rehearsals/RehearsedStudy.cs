@@ -43,7 +43,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
                 .Select(one => RehearsedJob.Load(one, freeBytes, cancel)),
         ];
         if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
-            throw new FaultException(new Fault(FaultNumber.NotForRehearsal,
+            throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 "A rehearsal of a study needs jobs with the same query and dictionary, and without programs.",
                 $"{options.JobFile}: study.jobs",
                 "Give each job the same data section, or rehearse the jobs one by one."));

@@ -50,7 +50,7 @@ public sealed class ResultFolder(string path)
         foreach (var (name, table) in tables)
         {
             if (File.Exists(Locate(name)) && !earlier.Contains(name) && !Holds(table))
-                throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+                throw new FaultException(new Fault(SimulationFaults.OutputHoldsAnotherJob,
                     $"The folder holds '{name}', which is not from a result.", path,
                     "Give another folder with --out."));
         }
@@ -165,7 +165,7 @@ public sealed class ResultFolder(string path)
     public void ProtectSimulation()
     {
         if (File.Exists(Locate("summary.json")))
-            throw new FaultException(new Fault(FaultNumber.OutputHoldsAnotherJob,
+            throw new FaultException(new Fault(SimulationFaults.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", path, "Give another folder with --out."));
     }
 
@@ -233,7 +233,7 @@ public sealed class ResultFolder(string path)
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             TryDelete(temporary);
-            throw new FaultException(ExitCode.Failed, new Fault(FaultNumber.OutputUnwritable,
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"A result could not be written: {failure.Message}", Locate(name),
                 "Free space, or choose another folder with --out. Then run the same command again. A simulation "
                     + "continues after its last committed round."));
@@ -268,7 +268,7 @@ public sealed class ResultFolder(string path)
         }
     }
 
-    private FaultException Unreadable(string name, string why) => new(ExitCode.Failed, new Fault(
-        FaultNumber.ResultUnreadable, $"The results of a finished run cannot be read: {why}.",
+    private FaultException Unreadable(string name, string why) => new(new Fault(
+        DescribeFaults.ResultUnreadable, $"The results of a finished run cannot be read: {why}.",
         Locate(name), "Choose another folder with --out, or start over with --fresh."));
 }

@@ -30,10 +30,10 @@ public sealed class SignedFolder(string path)
     public SignatureFile ReadSignatures()
     {
         if (!Directory.Exists(path))
-            throw new FaultException(new Fault(FaultNumber.Usage, "There is no such folder.", path,
+            throw new FaultException(new Fault(InputFaults.Usage, "There is no such folder.", path,
                 "Give the folder that 'job export' or 'job run' wrote."));
         if (!File.Exists(Locate(SignatureFile.Name)))
-            throw new FaultException(ExitCode.VerificationFailed, new Fault(FaultNumber.ResultNotSigned,
+            throw new FaultException(new Fault(StudyFaults.ResultNotSigned,
                 $"The folder has no {SignatureFile.Name}.", path,
                 "Export the job when it is done. A simulation has no signatures."));
         return SignatureFile.Parse(Read(SignatureFile.Name, File.ReadAllBytes));
@@ -105,6 +105,6 @@ public sealed class SignedFolder(string path)
 
     private string Locate(string name) => Path.Combine(path, name);
 
-    private FaultException Changed(string name, string what) => new(ExitCode.VerificationFailed, new Fault(
-        FaultNumber.ResultChanged, what, Locate(name), "Do not use this file. Export the job again."));
+    private FaultException Changed(string name, string what) => new(new Fault(
+        SimulationFaults.ResultChanged, what, Locate(name), "Do not use this file. Export the job again."));
 }

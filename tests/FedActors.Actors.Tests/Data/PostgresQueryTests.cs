@@ -101,7 +101,7 @@ public sealed class PostgresQueryTests
     [Test]
     public void A_connection_that_ends_is_not_blamed_on_the_query() => Assert.That(
         Assert.Throws<FaultException>(() => Read("SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)::text"))!
-            .Faults.Single().Number, Is.EqualTo(FaultNumber.DatabaseUnreachable));
+            .Faults.Single().Number, Is.EqualTo(PeerFaults.DatabaseUnreachable));
 
     [TestCase("SELEKT 1", "syntax error")]
     [TestCase("SET TRANSACTION READ WRITE; DELETE FROM person; SELECT 1", "one SELECT")]
@@ -116,7 +116,7 @@ public sealed class PostgresQueryTests
     {
         var fault = Assert.Throws<FaultException>(() =>
             Read(query.Replace("'Ann 471'", "('Ann ' || 400 + 71)")))!.Faults.Single();
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.QueryFailed));
+        Assert.That(fault.Number, Is.EqualTo(DataFaults.QueryFailed));
         Assert.That($"{fault}", Does.Contain(says).And.Not.Contain("471"));
     }
 
@@ -167,7 +167,7 @@ public sealed class PostgresQueryTests
         var source = SourceOf(Query) with { Connection = _server.ConnectionString("nowhere") };
         var refused = Assert.Throws<FaultException>(() => PatientQuery.Read(source, PatientRoles.IsName))!;
         Assert.That((refused.ExitCode, refused.Faults.Single().Number),
-            Is.EqualTo((ExitCode.CannotConnect, FaultNumber.DatabaseUnreachable)));
+            Is.EqualTo((ExitCode.CannotConnect, PeerFaults.DatabaseUnreachable)));
         Assert.That(refused.Message, Does.Contain("no database with this name").And.Not.Contain(Postgres.Password));
         // The first one lacks a semicolon, so the server repeats the password as a part of the database's name.
         foreach (var mistake in (string[])[

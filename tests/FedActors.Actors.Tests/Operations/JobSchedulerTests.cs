@@ -101,7 +101,7 @@ public sealed class JobSchedulerTests : ActorTest
         for (var job = 0; job < PersonQuota.MostUnfinished; job++)
             _scheduler.Tell(Sign($"j{job}"), ActorRefs.Nobody);
 
-        Assert.That(Ask<SchedulerProtocol.Refused>(Sign("last")).Faults[0].Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(Ask<SchedulerProtocol.Refused>(Sign("last")).Faults[0].Number, Is.EqualTo(HubFaults.QuotaReached));
         Accepted(new SchedulerProtocol.Abort("study.j0", "A test."));
         Accepted(Sign("last"));
 
@@ -140,7 +140,7 @@ public sealed class JobSchedulerTests : ActorTest
         var ended = Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded());
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(FaultNumber.BlobDamaged.Code()));
+        Assert.That(ended.Reason, Does.StartWith(FileFaults.BlobDamaged.Code()));
     }
 
     private void Submit(string job, string keys = "") => Accepted(_study.Sign(SmallFederation.JobText(job, keys)));

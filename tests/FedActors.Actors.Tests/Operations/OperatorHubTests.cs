@@ -12,7 +12,7 @@ namespace FedActors.Actors.Tests.Operations;
 /// <summary>Commands at a hub whose scheduler answers as the test says.</summary>
 public sealed class OperatorHubTests : ActorTest
 {
-    private static readonly Fault Full = new(FaultNumber.DiskLow, "The disk is full.", "", "Free some space.");
+    private static readonly Fault Full = new(RuntimeFaults.DiskLow, "The disk is full.", "", "Free some space.");
 
     [Test]
     public async Task A_hub_whose_journal_fails_answers_from_memory_with_the_reason()
@@ -55,7 +55,7 @@ public sealed class OperatorHubTests : ActorTest
 
         var refused = Assert.ThrowsAsync<FaultException>(() => ExportAsync(hub))!;
 
-        Assert.That(refused.Faults.Single().Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(HubFaults.QuotaReached));
         Assert.That(await ExportAsync(hub with { Caller = new Caller("ada", Role.Researcher) }), Is.True);
         clock.Advance(TimeSpan.FromHours(1));
         Assert.That(await ExportAsync(hub), Is.True);

@@ -65,7 +65,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var link = audit["link"]!.GetValue<string>();
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 8"));
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
-            Is.EqualTo(FaultNumber.JournalAltered));
+            Is.EqualTo(HubFaults.JournalAltered));
 
         await Submit(hub, _federation.WriteJob("later"));
         await foreach (var reply in Run(hub, "job watch", "later"))
@@ -79,11 +79,11 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             + $"WHERE sha256 = '{_federation.ResultOf("small")}'"), Is.EqualTo(1));
         var damaged = Assert.ThrowsAsync<FaultException>(() => One(hub, "audit verify"))!;
         Assert.That((damaged.Faults[0].Number, damaged.ExitCode),
-            Is.EqualTo((FaultNumber.BlobDamaged, ExitCode.VerificationFailed)));
+            Is.EqualTo((FileFaults.BlobDamaged, ExitCode.VerificationFailed)));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
             + "WHERE persistence_id = 'coordinator-study.small' AND sequence_number > 1"), Is.EqualTo(9));
-        Assert.That(await Refusal(() => One(hub, "audit verify")), Is.EqualTo(FaultNumber.JournalAltered));
+        Assert.That(await Refusal(() => One(hub, "audit verify")), Is.EqualTo(HubFaults.JournalAltered));
     }
 
     [Test]
@@ -162,7 +162,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, "job watch", "second"))
             if (reply.ReadJson()["stage"]?.GetValue<string>() is { } stage)
                 Assert.That(stage, Is.EqualTo("done"));
-        Assert.That(await Refusal(() => One(hub, "job abort", "second")), Is.EqualTo(FaultNumber.JobIsOver));
+        Assert.That(await Refusal(() => One(hub, "job abort", "second")), Is.EqualTo(HubFaults.JobIsOver));
     }
 
     [Test]
@@ -171,7 +171,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var file = _federation.WriteJob(keys: "training { rounds = 40 }");
         var hub = await StartHub();
         await Submit(hub, file);
-        Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(FaultNumber.NothingCommitted));
+        Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(HubFaults.NothingCommitted));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         await foreach (var reply in Run(hub, "job watch", "small"))
@@ -201,11 +201,11 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var model = await SmallFederation.Simulated(file);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(model));
         Assert.That((await One(hub, "job export", "small")).Text, Does.Contain(model));
-        Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(FaultNumber.JobIsOver));
+        Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(HubFaults.JobIsOver));
         var shown = await One(hub, "rounds show", $"{SmallFederation.FirstRounds + 40}");
         Assert.That(shown.ReadJson()["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
         Assert.That(shown.Text, Does.Contain("In:       berlin, madrid, paris").And.Contain("Out:      none"));
-        Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(FaultNumber.RoundUnknown));
+        Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(HubFaults.RoundUnknown));
     }
 
     [Test]
@@ -233,9 +233,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "hospitals show", "paris")).ReadJson()["included"]!.GetValue<int>(), Is.EqualTo(8));
         Assert.That((await One(hub, "hospitals resume", "paris")).ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "hospitals suspend", "rome")),
-            Is.EqualTo(FaultNumber.UnknownHospital));
+            Is.EqualTo(JobFaults.UnknownHospital));
         Assert.That(await Refusal(() => One(hub, "hospitals show", "rome")),
-            Is.EqualTo(FaultNumber.UnknownHospital));
+            Is.EqualTo(JobFaults.UnknownHospital));
     }
 
     [TestCase(true, ExitCode.Refused)]
@@ -275,17 +275,17 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         var hub = await StartHub();
         var file = _federation.WriteJob();
-        Assert.That(await Refusal(() => One(hub, "job show", "small")), Is.EqualTo(FaultNumber.UnknownJob));
-        Assert.That(await Refusal(() => One(hub, "job abort", "small")), Is.EqualTo(FaultNumber.UnknownJob));
-        Assert.That(await Refusal(() => One(hub, "rounds list")), Is.EqualTo(FaultNumber.UnknownJob));
+        Assert.That(await Refusal(() => One(hub, "job show", "small")), Is.EqualTo(JobFaults.UnknownJob));
+        Assert.That(await Refusal(() => One(hub, "job abort", "small")), Is.EqualTo(JobFaults.UnknownJob));
+        Assert.That(await Refusal(() => One(hub, "rounds list")), Is.EqualTo(JobFaults.UnknownJob));
         await Submit(hub, file);
-        Assert.That(await Refusal(() => One(hub, "rounds explain", "7")), Is.EqualTo(FaultNumber.RoundUnknown));
+        Assert.That(await Refusal(() => One(hub, "rounds explain", "7")), Is.EqualTo(HubFaults.RoundUnknown));
         File.AppendAllText(file, "# changed\n");
         Assert.That(() => Submit(hub, file), Throws.TypeOf<FaultException>()
             .With.Property(nameof(FaultException.ExitCode)).EqualTo(ExitCode.BadInput)
-            .And.Message.StartsWith(FaultNumber.JobNameTaken.Code()));
+            .And.Message.StartsWith(HubFaults.JobNameTaken.Code()));
         File.WriteAllText(file, "job { name = other, target = y, patient = 3 }");
-        Assert.That(await Refusal(() => Submit(hub, file)), Is.EqualTo(FaultNumber.UnknownKey));
+        Assert.That(await Refusal(() => Submit(hub, file)), Is.EqualTo(InputFaults.UnknownKey));
     }
 
     [Test]
@@ -337,7 +337,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var port = ((IPEndPoint)holder.LocalEndpoint).Port;
 
         Assert.That(await Refusal(() => StartHub($"management.port = {port}")),
-            Is.EqualTo(FaultNumber.PortInUse));
+            Is.EqualTo(NodeFaults.PortInUse));
         Assert.That(await Refusal(() => StartHub()), Is.Null, "The failed start has released its folder and ports.");
     }
 

@@ -18,7 +18,7 @@ public sealed class RoundGridTests
     public void A_failed_attempt_comes_before_its_repetition_and_each_missing_hospital_has_a_reason()
     {
         var failure = new FederationEvent.AttemptFailed(
-            DateTimeOffset.UnixEpoch, new RoundId("job", 2, 1), FaultNumber.JobFailed, "Too few.", [Late]);
+            DateTimeOffset.UnixEpoch, new RoundId("job", 2, 1), JobFaults.JobFailed, "Too few.", [Late]);
         var repeated = Commit(2) with { Id = new RoundId("job", 2, 2), Included = [Berlin], Dropped = [Late] };
 
         var grid = Describe(new([Commit(1), repeated], [failure]));

@@ -14,7 +14,7 @@ public sealed class RoundReportTests
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
 
     private static readonly Fault Full =
-        new(FaultNumber.DiskLow, "The disk of the hub's database is full.", "", "Free it.");
+        new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "", "Free it.");
 
     [Test]
     public void A_job_that_waits_says_the_true_reason_and_the_remedy()
@@ -63,7 +63,7 @@ public sealed class RoundReportTests
     {
         var failures = Enumerable.Range(1, 12).Select(attempt => new FederationEvent.AttemptFailed(
             Now, new RoundId("first", 1, attempt),
-            attempt < 12 ? FaultNumber.SecaggTooFew : FaultNumber.TooFewHospitals,
+            attempt < 12 ? SumFaults.SecaggTooFew : HubFaults.TooFewHospitals,
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")])).ToImmutableArray();
         var job = Job("first", JobStage.Failed, "over");
 
@@ -98,7 +98,7 @@ public sealed class RoundReportTests
     [Test]
     public void A_round_report_says_that_a_disconnected_hospital_is_away()
     {
-        var record = new FederationEvent.AttemptFailed(Now, new RoundId("first", 1, 1), FaultNumber.TooFewHospitals,
+        var record = new FederationEvent.AttemptFailed(Now, new RoundId("first", 1, 1), HubFaults.TooFewHospitals,
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")]);
         var job = Job("first", JobStage.Failed, "over");
 

@@ -76,7 +76,7 @@ public sealed class ApprovalTests : IDisposable
     {
         Relay(new StudyRelayed(_study));
         var offer = Submit("planned", Describe);
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.ApprovalPending));
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(JobFaults.ApprovalPending));
 
         Approve();
         Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
@@ -95,7 +95,7 @@ public sealed class ApprovalTests : IDisposable
 
         _clock.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.StudyEnded));
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(StudyFaults.StudyEnded));
     }
 
     [Test]
@@ -113,7 +113,7 @@ public sealed class ApprovalTests : IDisposable
             SignedStudy.Sign(Digest.Of("another federation"u8), _study.Plan, "rita", _keys["rita"]),
         ];
 
-        Assert.That(forged.Select(study => Relay(new StudyRelayed(study))), Is.All.EqualTo(FaultNumber.SignerUnknown));
+        Assert.That(forged.Select(study => Relay(new StudyRelayed(study))), Is.All.EqualTo(JobFaults.SignerUnknown));
         Assert.That(_book.Events, Is.Empty);
     }
 
@@ -124,9 +124,9 @@ public sealed class ApprovalTests : IDisposable
         var text = Write("planned", Describe);
         var signed = SignedJob.Sign(_study.Hash, text, "rita", _keys["rita"]);
 
-        Assert.That(Relay(new JobRelayed(signed with { Text = $"{text} " })), Is.EqualTo(FaultNumber.SignerUnknown));
+        Assert.That(Relay(new JobRelayed(signed with { Text = $"{text} " })), Is.EqualTo(JobFaults.SignerUnknown));
         Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, text, "rita", _keys["hub"]))),
-            Is.EqualTo(FaultNumber.SignerUnknown));
+            Is.EqualTo(JobFaults.SignerUnknown));
         // The study has planned this job, but nobody has asked to run it.
         Assert.That(Judge.Judge(Offer(text)).Verdict, Is.EqualTo(Verdict.Unknown));
     }
@@ -140,7 +140,7 @@ public sealed class ApprovalTests : IDisposable
         Submit("planned", Describe);
 
         Assert.That(Judge.Judge(Offer(Write("planned", $"{Describe}, {change}"))).Number,
-            Is.EqualTo(FaultNumber.OfferNotSigned));
+            Is.EqualTo(JobFaults.OfferNotSigned));
     }
 
     [Test]
@@ -151,10 +151,10 @@ public sealed class ApprovalTests : IDisposable
         var fewer = offer with { Cohort = Hospitals[..3] };
 
         Assert.That(Judge.Judge(offer with { Cohort = Hospitals.Add(new("zurich")) }).Number,
-            Is.EqualTo(FaultNumber.OfferNotSigned));
+            Is.EqualTo(JobFaults.OfferNotSigned));
         Assert.That(Judge.Judge(fewer).Verdict, Is.EqualTo(Verdict.Approved));
         _rule = WithoutNoise.SameHospitals;
-        Assert.That(Judge.Judge(fewer).Number, Is.EqualTo(FaultNumber.SameHospitalsOnly));
+        Assert.That(Judge.Judge(fewer).Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
         Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
@@ -164,11 +164,11 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         var offer = Submit("planned", Describe);
         var ofSam = SignedJob.Sign(_study.Hash, Write("other", Describe), "sam", _keys["sam"]);
-        Assert.That(Relay(new JobRelayed(ofSam)), Is.EqualTo(FaultNumber.NotInStudy));
+        Assert.That(Relay(new JobRelayed(ofSam)), Is.EqualTo(JobFaults.NotInStudy));
 
         _people = _people.RemoveAll(person => person.Name == "rita");
 
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.SignerUnknown));
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(JobFaults.SignerUnknown));
     }
 
     [Test]
@@ -182,7 +182,7 @@ public sealed class ApprovalTests : IDisposable
         Begin(first);
 
         Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
-        Assert.That(Judge.Judge(second).Number, Is.EqualTo(FaultNumber.StudyBudgetSpent));
+        Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.StudyBudgetSpent));
     }
 
     [Test]
@@ -192,7 +192,7 @@ public sealed class ApprovalTests : IDisposable
         var job = SignedJob.Sign(
             _study.Hash, Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"), "rita", _keys["rita"]);
 
-        Assert.That(Relay(new JobRelayed(job)), Is.EqualTo(FaultNumber.JobBeyondStudy));
+        Assert.That(Relay(new JobRelayed(job)), Is.EqualTo(JobFaults.JobBeyondStudy));
     }
 
     [Test]
@@ -203,11 +203,11 @@ public sealed class ApprovalTests : IDisposable
         Begin(offer);
         var swapped = SignedJob.Sign(
             _study.Hash, Write("planned", $"{Describe}, where = \"x > 1\""), "rita", _keys["rita"]);
-        Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(FaultNumber.JobRunsOnce));
+        Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(StudyFaults.JobRunsOnce));
 
         Approve(snapshot: Digest.Of("one more patient"u8));
 
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(FaultNumber.JobRunsOnce));
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
     }
 
     [Test]
@@ -217,7 +217,7 @@ public sealed class ApprovalTests : IDisposable
         Begin(Submit("planned", Describe));
 
         var second = Submit("all-but-one", $"{Describe}, where = \"x < 10\"");
-        Assert.That(Judge.Judge(second).Number, Is.EqualTo(FaultNumber.ApprovalPending));
+        Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.ApprovalPending));
 
         _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.all-but-one", "officer", IsApproved: true, ""));
         Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
@@ -264,7 +264,7 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
     }
 
-    [TestCase("", FaultNumber.TrainingNeedsNoise)]
+    [TestCase("", "FA-6044")]
     [TestCase("training.algorithm = newton", null)]
     [TestCase("privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }", null)]
     public void An_officers_approval_does_not_lift_the_policys_refusal_of_training_without_noise(
@@ -290,16 +290,16 @@ public sealed class ApprovalTests : IDisposable
         Decide("begun");
         _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
         RoundProtocol.RoundOffered[] offers = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
-        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(FaultNumber.ApprovalPending));
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
         Approve(unplannedJobs: 5);
-        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(FaultNumber.ApprovalPending));
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
         foreach (var job in (string[])["done", "begun", "planned", "unplanned"])
             Decide(job);
-        Assert.That(ListNumbers(reconciledAt: 7), Is.All.EqualTo(FaultNumber.LedgerNotReconciled));
+        Assert.That(ListNumbers(reconciledAt: 7), Is.All.EqualTo(HospitalFaults.LedgerNotReconciled));
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.Null);
-        Assert.That(Judge.Judge(done).Number, Is.EqualTo(FaultNumber.JobRunsOnce));
+        Assert.That(Judge.Judge(done).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
 
         void Decide(string job) =>
             _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
@@ -331,7 +331,7 @@ public sealed class ApprovalTests : IDisposable
         var answers = studies.Select(
             one => Relay(new StudyRelayed(SignedStudy.Sign(default, one, "rita", _keys["rita"]))));
 
-        Assert.That(answers.Last(answer => answer is not null), Is.EqualTo(FaultNumber.ApprovalPending));
+        Assert.That(answers.Last(answer => answer is not null), Is.EqualTo(JobFaults.ApprovalPending));
         Assert.That(_book.Events, Has.Count.EqualTo(17));
     }
 

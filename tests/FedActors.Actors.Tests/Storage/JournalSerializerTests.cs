@@ -72,10 +72,10 @@ public sealed class JournalSerializerTests : ActorTest
                 Specificity = 0.6,
                 CalibrationError = 0.05,
             })), "round-committed/1"),
-        (new FederationEvent.AttemptFailed(At, Id, FaultNumber.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),
+        (new FederationEvent.AttemptFailed(At, Id, HubFaults.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),
         (new RoundEvent.Opened(At, Id, One, Two, [A, B], At.AddMinutes(1)), "round-opened/1"),
         (new RoundEvent.SurvivorSetFixed(At, [A], [Gone], One, 77), "survivor-set-fixed/1"),
-        (new RoundEvent.Aborted(At, FaultNumber.HospitalRequired, "why", [Gone]), "round-aborted/1"),
+        (new RoundEvent.Aborted(At, HubFaults.HospitalRequired, "why", [Gone]), "round-aborted/1"),
         (new RoundEvent.KeysFixed(At, new AggregationEvent.KeysFixed(One, [Advert])), "keys-fixed/1"),
         (new RoundEvent.SharesFixed(At, new AggregationEvent.SharesFixed(One, [new AggregationEvent.Sharer(A, Two)])),
             "shares-fixed/1"),
@@ -123,7 +123,7 @@ public sealed class JournalSerializerTests : ActorTest
         (new FederationEvent.RoundCommitted(At,
             new RoundRecord(Id, [A], [], One, 0.25, null, 40, 5, 6, TimeSpan.Zero, Two)) { Ledgers = [Head] },
             "round-committed/1"),
-        (new FederationEvent.AttemptFailed(At, Id, FaultNumber.TooFewHospitals, "few", [Gone]) { Ledgers = [Head] },
+        (new FederationEvent.AttemptFailed(At, Id, HubFaults.TooFewHospitals, "few", [Gone]) { Ledgers = [Head] },
             "attempt-failed/1"),
         (new RoundEvent.KeysFixed(At, new AggregationEvent.KeysFixed(One, [Advert with { Ledger = Head }])),
             "keys-fixed/1"),
@@ -157,7 +157,7 @@ public sealed class JournalSerializerTests : ActorTest
         [
             new ScheduledJob("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
             {
-                Number = FaultNumber.TooFewHospitals,
+                Number = HubFaults.TooFewHospitals,
                 Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
                 GivenStart = One,
                 UploadBytes = 16,

@@ -39,7 +39,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         using var folder = new Folder();
 
         Assert.That(() => PostgresDatabase.Open(Plan with { PasswordFile = folder.Private("wrong") }),
-            Refused(FaultNumber.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
+            Refused(RuntimeFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
     }
 
     [Test]
@@ -53,7 +53,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         other.Start();
 
         Assert.That(() => federation.StartHub("", storage),
-            Refused(FaultNumber.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
+            Refused(RuntimeFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
     }
 
     [TestCase("CREATE TABLE journal (message bytea)")]
@@ -64,7 +64,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         connection.Execute($"DROP TABLE journal_format, blobs, models; {sql}");
 
         Assert.That(() => PostgresDatabase.Open(Plan),
-            Refused(FaultNumber.JournalOfAnotherVersion, "database", ExitCode.BadInput));
+            Refused(RuntimeFaults.JournalOfAnotherVersion, "database", ExitCode.BadInput));
 
         using var tables = connection.Command("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()");
         Assert.That(tables.ExecuteScalar(), Is.EqualTo(1));
@@ -73,17 +73,17 @@ public sealed class PostgresDatabaseTests : ActorTest
     [Test]
     public void A_missing_password_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { PasswordFile = "" }),
-        Refused(FaultNumber.DatabaseLoginRefused, "user", ExitCode.BadInput));
+        Refused(RuntimeFaults.DatabaseLoginRefused, "user", ExitCode.BadInput));
 
     [Test]
     public void An_unknown_user_is_reported_as_a_refused_login() => Assert.That(
         () => PostgresDatabase.Open(Plan with { User = "nobody" }),
-        Refused(FaultNumber.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
+        Refused(RuntimeFaults.DatabaseLoginRefused, "password-file", ExitCode.BadInput));
 
     [Test]
     public void A_database_that_does_not_exist_is_named() => Assert.That(
         () => PostgresDatabase.Open(Plan with { Database = "fedactor" }),
-        Refused(FaultNumber.DatabaseMissing, "database", ExitCode.BadInput));
+        Refused(RuntimeFaults.DatabaseMissing, "database", ExitCode.BadInput));
 
     [Test]
     public void A_closed_port_is_reported_as_an_unreachable_database()
@@ -94,7 +94,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         listener.Stop();
 
         Assert.That(() => PostgresDatabase.Open(Plan with { Port = port }),
-            Refused(FaultNumber.DatabaseUnreachable, "host", ExitCode.CannotConnect));
+            Refused(PeerFaults.DatabaseUnreachable, "host", ExitCode.CannotConnect));
     }
 
     [Test]
@@ -104,18 +104,18 @@ public sealed class PostgresDatabaseTests : ActorTest
         listener.Start();
 
         Assert.That(() => PostgresDatabase.Open(Plan with { Port = ((IPEndPoint)listener.LocalEndpoint).Port }),
-            Refused(FaultNumber.DatabaseUnreachable, "host", ExitCode.CannotConnect));
+            Refused(PeerFaults.DatabaseUnreachable, "host", ExitCode.CannotConnect));
     }
 
     [Test]
     public void An_unknown_host_is_reported_as_an_unreachable_database() => Assert.That(
         () => PostgresDatabase.Open(Plan with { Host = "db.invalid" }),
-        Refused(FaultNumber.DatabaseUnreachable, "host", ExitCode.CannotConnect));
+        Refused(PeerFaults.DatabaseUnreachable, "host", ExitCode.CannotConnect));
 
     [Test]
     public void A_server_without_TLS_is_refused_where_TLS_is_asked_for() => Assert.That(
         () => PostgresDatabase.Open(Plan with { Tls = true }),
-        Refused(FaultNumber.DatabaseTlsFailed, "tls", ExitCode.CannotConnect));
+        Refused(RuntimeFaults.DatabaseTlsFailed, "tls", ExitCode.CannotConnect));
 
     [Test]
     public void A_user_who_may_not_create_tables_is_reported_as_lacking_rights()
@@ -123,7 +123,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         _server.Execute(_database, $"CREATE ROLE \"{_database}\" LOGIN PASSWORD '{Postgres.Password}'");
 
         Assert.That(() => PostgresDatabase.Open(Plan with { User = _database }),
-            Refused(FaultNumber.DatabaseRightsMissing, "user", ExitCode.BadInput));
+            Refused(RuntimeFaults.DatabaseRightsMissing, "user", ExitCode.BadInput));
     }
 
     [Test]
@@ -132,7 +132,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         _server.Execute("postgres", $"ALTER DATABASE \"{_database}\" SET default_transaction_read_only = on");
 
         Assert.That(() => PostgresDatabase.Open(Plan),
-            Refused(FaultNumber.DatabaseFailed, "host", ExitCode.CannotConnect));
+            Refused(RuntimeFaults.DatabaseFailed, "host", ExitCode.CannotConnect));
     }
 
     [Test]
@@ -142,7 +142,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         try
         {
             Assert.That(() => PostgresDatabase.Open(Plan),
-                Refused(FaultNumber.DatabaseNotDurable, "host", ExitCode.BadInput));
+                Refused(RuntimeFaults.DatabaseNotDurable, "host", ExitCode.BadInput));
         }
         finally
         {
@@ -167,7 +167,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
 
         Assert.That(() => PostgresDatabase.Open(Plan with { PasswordFile = file }),
-            Refused(FaultNumber.PasswordUnreadable, file, ExitCode.BadInput));
+            Refused(RuntimeFaults.PasswordUnreadable, file, ExitCode.BadInput));
     }
 
     [Test]

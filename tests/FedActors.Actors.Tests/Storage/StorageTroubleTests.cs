@@ -19,7 +19,7 @@ public sealed class StorageTroubleTests : ActorTest
         Assert.That(StorageTrouble.FaultOf(Full).ToString(),
             Does.Contain("disk").And.Contain("full").And.Contain("Free"));
         Assert.That(StorageTrouble.FaultOf(new IOException("No space left on device")).Number,
-            Is.EqualTo(FaultNumber.DiskLow));
+            Is.EqualTo(RuntimeFaults.DiskLow));
         Assert.That(StorageTrouble.FaultOf(new System.Net.Sockets.SocketException(111)).ToString(),
             Does.Contain("does not answer").And.Contain("Start the database"));
         Assert.That(StorageTrouble.FaultOf(new SqliteException("attempt to write a readonly database", 8)).What,
@@ -33,7 +33,7 @@ public sealed class StorageTroubleTests : ActorTest
         trouble.Begin(Full);
         trouble.Begin(new OpenCircuitException("Circuit Breaker is open; calls are failing fast"));
         trouble.EndWithRead();
-        Assert.That(trouble.Now?.Number, Is.EqualTo(FaultNumber.DiskLow), "A full disk can be read.");
+        Assert.That(trouble.Now?.Number, Is.EqualTo(RuntimeFaults.DiskLow), "A full disk can be read.");
         trouble.EndWithWrite();
         Assert.That(trouble.Now, Is.Null);
     }
@@ -52,7 +52,7 @@ public sealed class StorageTroubleTests : ActorTest
             [.. Plans.Sites().Select(site => site.Hospital)], GlobalModel.None));
 
         FishForMessage(message => message is Terminated);
-        Assert.That(StorageTrouble.Of(Sys).Now?.Number, Is.EqualTo(FaultNumber.JournalFailed));
+        Assert.That(StorageTrouble.Of(Sys).Now?.Number, Is.EqualTo(FileFaults.JournalFailed));
     }
 }
 

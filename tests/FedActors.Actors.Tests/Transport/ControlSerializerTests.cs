@@ -76,7 +76,7 @@ public sealed class ControlSerializerTests
         yield return new TestCaseData((byte[])[255, 0, 0, 0, 64, 1]).SetArgDisplayNames("a fake length of a name");
         // The reason has one character, but claims to have a billion.
         yield return new TestCaseData((byte[])
-            [.. AsAnAttacker(new SumRefused(Round, FaultNumber.PortInUse, "x"))[..^2], 255, 0, 0, 0, 64, 1])
+            [.. AsAnAttacker(new SumRefused(Round, NodeFaults.PortInUse, "x"))[..^2], 255, 0, 0, 0, 64, 1])
             .SetArgDisplayNames("a fake length of a text");
         yield return new TestCaseData((byte[])[.. AsAnAttacker(new GiveUp(Round, new("a"))), 0])
             .SetArgDisplayNames("a message and more");
@@ -120,7 +120,7 @@ public sealed class ControlSerializerTests
     [Test]
     public void A_message_beyond_the_limit_is_refused_at_both_ends()
     {
-        var message = new SumRefused(Round, FaultNumber.PortInUse, new string('x', ControlSerializer.MessageBytes));
+        var message = new SumRefused(Round, NodeFaults.PortInUse, new string('x', ControlSerializer.MessageBytes));
 
         Assert.That(() => ControlSerializer.Write(message), Throws.InstanceOf<SerializationException>());
         Assert.That(ControlSerializer.TryRead(AsAnAttacker(message), out _, out _), Is.False);

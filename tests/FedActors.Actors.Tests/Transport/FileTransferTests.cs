@@ -125,7 +125,7 @@ public sealed class FileTransferTests : ActorTest
     }
 
     private static NUnit.Framework.Constraints.IResolveConstraint Refuses =>
-        Throws.TypeOf<HubException>().With.Property("Fault").Property("Number").EqualTo(FaultNumber.FileNotOffered);
+        Throws.TypeOf<HubException>().With.Property("Fault").Property("Number").EqualTo(HospitalFaults.FileNotOffered);
 
     // What the other side had not read when the connection broke is sent twice.
     private static void AssertBytesSent(Link link, long bytes)

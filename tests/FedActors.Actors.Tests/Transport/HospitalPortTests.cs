@@ -101,7 +101,7 @@ public sealed class HospitalPortTests : ActorTest
         var logged = $"{(await errors.ExpectMsgAsync<Error>()).Message}";
         Assert.That(logged, Does.Contain("berlin: InvalidOperationException").And.Not.Contain("secret"));
         var refusal = Assert.ThrowsAsync<HubException>(() => answer)!;
-        Assert.That(refusal.Fault.Number, Is.EqualTo(FaultNumber.EndpointFailed));
+        Assert.That(refusal.Fault.Number, Is.EqualTo(HospitalFaults.EndpointFailed));
     }
 
     [TestCase("POST /v1/messages", "Message: hello/1\r\nContent-Length: 3", "abc", "400")]

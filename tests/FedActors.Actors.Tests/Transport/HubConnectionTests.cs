@@ -114,7 +114,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
-        (await _hub.Asked()).Reply.SetException(new HubException(new Fault(FaultNumber.ProxyLoginNeeded, "Refused.", "", "")));
+        (await _hub.Asked()).Reply.SetException(new HubException(new Fault(RuntimeFaults.ProxyLoginNeeded, "Refused.", "", "")));
 
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("Refused."), Patience);
         await Received(_connection);
@@ -159,7 +159,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         var (_, reply) = await _hub.Asked();
 
-        expired = new Fault(FaultNumber.MembersFileExpired, "Expired.", "", "");
+        expired = new Fault(RuntimeFaults.MembersFileExpired, "Expired.", "", "");
         var logged = LogLine.Of(Sys, "FA-7200");
         reply.SetResult(new Mail([]));
         await logged;
@@ -210,7 +210,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             var (question, reply) = await _hub.Asked();
             waits.Add(((MailWanted)question).Wait.TotalSeconds);
             if (isCut)
-                reply.SetException(new HubException(new Fault(FaultNumber.HubUnreachable, "Cut.", "", ""),
+                reply.SetException(new HubException(new Fault(RuntimeFaults.HubUnreachable, "Cut.", "", ""),
                     cause: new HttpRequestException(HttpRequestError.ResponseEnded)));
             else
                 reply.SetResult(new Mail([]));
@@ -239,7 +239,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         _hub.Fetch = _ =>
         {
             asked.SetResult();
-            throw new HubException(new Fault(FaultNumber.FileNotOffered, "Unknown.", "", ""), isFinal: true);
+            throw new HubException(new Fault(HospitalFaults.FileNotOffered, "Unknown.", "", ""), isFinal: true);
         };
 
         await say(offer);

@@ -128,7 +128,7 @@ public class PreparationStatisticsTests
         var fault = Assert.Throws<FaultException>(() => Complete(
             [new InputPlan("x") { IsOptional = true }], notes, RecordsOf([.. Enumerable.Repeat(value, 333)]),
                 RecordsOf([.. Enumerable.Repeat(value, 71)])))!;
-        Assert.That(fault.Faults.Single().Number, Is.EqualTo(FaultNumber.ConstantColumn));
+        Assert.That(fault.Faults.Single().Number, Is.EqualTo(DescribeFaults.ConstantColumn));
         Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
     }
 

@@ -125,7 +125,7 @@ public class TrainedModelTests
         if (text is not null)
             File.WriteAllText(Path.Combine(_folder, "model.json"), text);
         var fault = Assert.Throws<FaultException>(() => TrainedModel.Read(_folder))!.Faults.Single();
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.NoModelToStartFrom));
+        Assert.That(fault.Number, Is.EqualTo(JobFaults.NoModelToStartFrom));
     }
 
     private static ModelPlan Logistic => new Preparation(

@@ -142,7 +142,7 @@ public sealed class FormulaTests
         }
         catch (FaultException e)
         {
-            return e.Faults is [{ Number: FaultNumber.ExpressionRefused }];
+            return e.Faults is [{ Number: FormulaFaults.ExpressionRefused }];
         }
     }
 

@@ -81,7 +81,7 @@ public sealed class RowFilterTests
             }
             catch (FaultException e)
             {
-                return e.Faults is [{ Number: FaultNumber.ExpressionRefused }];
+                return e.Faults is [{ Number: FormulaFaults.ExpressionRefused }];
             }
         }, iter: 5000);
 

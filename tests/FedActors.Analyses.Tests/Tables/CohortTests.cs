@@ -143,13 +143,13 @@ public class CohortTests
 
     [Test]
     public void A_table_that_does_not_say_whose_patients_it_has_is_refused_with_advice() =>
-        AssertFault(new Table([new Column("age", [1, 2])], 2), FaultNumber.MissingColumn, "SELECT *, ward AS hospital");
+        AssertFault(new Table([new Column("age", [1, 2])], 2), AnalysisFaults.MissingColumn, "SELECT *, ward AS hospital");
 
     [TestCase(double.PositiveInfinity)]
     [TestCase(-1e16)]
     public void A_number_larger_than_any_measurement_is_refused_with_its_hospital(double value) => AssertFault(
         new Table([MadeUpColumns.Words("hospital", "berlin", "paris"), new Column("age", [1, value])], 2),
-        FaultNumber.NotANumber, "at hospital paris");
+        AnalysisFaults.NotANumber, "at hospital paris");
 
     [Test]
     public void A_second_line_with_the_names_of_the_columns_is_refused() => Assert.That(() => new DictionaryCheck(new Table([
@@ -159,7 +159,7 @@ public class CohortTests
     [Test]
     public void A_mark_for_a_missing_id_is_not_a_patient() => AssertFault(
         new Table([MadeUpColumns.Words("hospital", "berlin", "berlin"), MadeUpColumns.Words("patient", "p1", "NA")], 2),
-        FaultNumber.ValueNotAllowed, "would count as one person");
+        AnalysisFaults.ValueNotAllowed, "would count as one person");
 
     [Test]
     public void An_id_with_far_more_records_than_all_others_is_mentioned() => Assert.That(Cohort.Of(new Table([
@@ -172,13 +172,13 @@ public class CohortTests
     {
         var hospital = MadeUpColumns.Words("hospital", "berlin", "paris");
         AssertFault(new Table([hospital, new Column("held_out", [0, double.NaN])], 2),
-            FaultNumber.ValueNotAllowed, "held_out must be true or false");
+            AnalysisFaults.ValueNotAllowed, "held_out must be true or false");
         AssertFault(new Table([hospital, MadeUpColumns.Words("held_out", "train", "test")], 2),
-            FaultNumber.ValueNotAllowed, "held_out must be true or false");
+            AnalysisFaults.ValueNotAllowed, "held_out must be true or false");
         AssertFault(new Table([hospital, MadeUpColumns.Words("patient", "ann", null)], 2),
-            FaultNumber.ValueNotAllowed, "Row 2 does not say whose it is");
+            AnalysisFaults.ValueNotAllowed, "Row 2 does not say whose it is");
         AssertFault(new Table([hospital, new Column("held_out", [1, 1])], 2),
-            FaultNumber.EmptyHospital, "No patient is left to train on.");
+            AnalysisFaults.EmptyHospital, "No patient is left to train on.");
     }
 
     [Test]

@@ -111,10 +111,10 @@ public class PreparedTableTests
         Assert.That(outcomes.Labels.ToArray(), Is.EqualTo(new[] { 1, 0, 1, 0 }));
     }
 
-    [TestCase(OutcomeKind.Binary, "time", FaultNumber.ValueNotAllowed, "\"time\" = VALUE AS \"time\"")]
-    [TestCase(OutcomeKind.Binary, "stage", FaultNumber.ValueNotAllowed, "true and false")]
-    [TestCase(OutcomeKind.Real, "stage", FaultNumber.NotANumber, "not a number")]
-    [TestCase(OutcomeKind.Class, "stage", FaultNumber.ValueNotAllowed, "declared values")]
+    [TestCase(OutcomeKind.Binary, "time", "FA-2005", "\"time\" = VALUE AS \"time\"")]
+    [TestCase(OutcomeKind.Binary, "stage", "FA-2005", "true and false")]
+    [TestCase(OutcomeKind.Real, "stage", "FA-2004", "not a number")]
+    [TestCase(OutcomeKind.Class, "stage", "FA-2005", "declared values")]
     public void A_target_of_another_kind_is_refused_without_its_values(
         OutcomeKind kind, string column, FaultNumber number, string says)
     {
@@ -140,7 +140,7 @@ public class PreparedTableTests
     public void A_hospital_with_other_columns_is_reported_before_round_1(InputPlan input, string says)
     {
         var fault = PreparedTable.Misfit(new Preparation([input], Ill), Patients.Table)!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.HospitalUnfit));
+        Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.HospitalUnfit));
         Assert.That($"{fault}", Does.Contain(says));
     }
 

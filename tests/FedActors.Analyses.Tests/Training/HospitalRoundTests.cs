@@ -123,11 +123,11 @@ public sealed class HospitalRoundTests
     public void Only_a_job_that_protects_patients_needs_a_trainer_that_clips_them(PrivacyMode mode, bool isRefused)
     {
         var fault = HospitalRound.Misfit(new Hanging(), PrivatePlans.Of(Features, mode));
-        Assert.That(fault?.Number, isRefused ? Is.EqualTo(FaultNumber.PrivacyNotTrained) : Is.Null);
+        Assert.That(fault?.Number, isRefused ? Is.EqualTo(TrainingFaults.PrivacyNotTrained) : Is.Null);
     }
 
     [TestCase(1000, "charged, trained", null)]
-    [TestCase(0.001, "", FaultNumber.BudgetExhausted)]
+    [TestCase(0.001, "", "FA-6010")]
     public async Task The_trainer_starts_only_after_the_ledger_has_accepted_the_charge(
         double budget, string expected, FaultNumber? refusal)
     {

@@ -57,31 +57,31 @@ public sealed class JobPrivacyTests
 
     private static IEnumerable<TestCaseData> Misfits() =>
     [
-        new(Plan with { Privacy = Plan.Privacy with { Delta = 1.1e-3 } }, FaultNumber.DeltaOutOfRange, "delta"),
+        new(Plan with { Privacy = Plan.Privacy with { Delta = 1.1e-3 } }, PrivacyFaults.DeltaOutOfRange, "delta"),
         new(Shared with { SecureAggregation = Plan.SecureAggregation with { Enabled = false } },
-            FaultNumber.ModeNeedsOtherSettings, "mode"),
-        new(Shared with { Training = Plan.Training with { LocalSteps = 2 } }, FaultNumber.ModeNeedsOtherSettings,
+            PrivacyFaults.ModeNeedsOtherSettings, "mode"),
+        new(Shared with { Training = Plan.Training with { LocalSteps = 2 } }, PrivacyFaults.ModeNeedsOtherSettings,
             "mode"),
-        new(Shared with { Privacy = Shared.Privacy with { MinimumSurvivors = 11 } }, FaultNumber.ModeNeedsOtherSettings,
+        new(Shared with { Privacy = Shared.Privacy with { MinimumSurvivors = 11 } }, PrivacyFaults.ModeNeedsOtherSettings,
             "minimum-survivors"),
         new(Shared with { Privacy = Shared.Privacy with { MinimumSurvivorShare = 0.5, AssumedColluders = 5 } },
-            FaultNumber.ModeNeedsOtherSettings, "assumed-colluders"),
-        new(Plan with { Training = Plan.Training with { Algorithm = Algorithm.Newton } }, FaultNumber.PrivacyNotTrained,
+            PrivacyFaults.ModeNeedsOtherSettings, "assumed-colluders"),
+        new(Plan with { Training = Plan.Training with { Algorithm = Algorithm.Newton } }, TrainingFaults.PrivacyNotTrained,
             "mode"),
-        new(Plan with { Model = Plan.Model with { Kind = ModelKind.Cox } }, FaultNumber.PrivacyNotTrained, "mode"),
+        new(Plan with { Model = Plan.Model with { Kind = ModelKind.Cox } }, TrainingFaults.PrivacyNotTrained, "mode"),
         new(Plan with { Model = Plan.Model with { Kind = ModelKind.Mlp, Hidden = [1 << 13, 1 << 13] } },
-            FaultNumber.PrivacyNotTrained, "mode"),
+            TrainingFaults.PrivacyNotTrained, "mode"),
         new(Shared with { Privacy = Shared.Privacy with { Mode = PrivacyMode.Hospital, PatientId = "patient" } },
-            FaultNumber.ModeNeedsOtherSettings, "patient-id"),
+            PrivacyFaults.ModeNeedsOtherSettings, "patient-id"),
         new(Shared with { Privacy = Shared.Privacy with { Mode = PrivacyMode.Hospital, SamplingRate = 0.01 } },
-            FaultNumber.ModeNeedsOtherSettings, "sampling-rate"),
-        new(Plan with { Training = Plan.Training with { BatchSize = 32 } }, FaultNumber.ModeNeedsOtherSettings,
+            PrivacyFaults.ModeNeedsOtherSettings, "sampling-rate"),
+        new(Plan with { Training = Plan.Training with { BatchSize = 32 } }, PrivacyFaults.ModeNeedsOtherSettings,
             "sampling-rate"),
         new(Shared with
             {
                 SecureAggregation = Plan.SecureAggregation with { WeightCap = 1 << 24 },
                 Privacy = Shared.Privacy with { MinimumSurvivors = 10 },
-            }, FaultNumber.NoiseShareTooSmall, "noise-multiplier"),
+            }, PrivacyFaults.NoiseShareTooSmall, "noise-multiplier"),
     ];
 
     [TestCaseSource(nameof(Misfits))]
@@ -96,7 +96,7 @@ public sealed class JobPrivacyTests
         Assert.That(
             JobPrivacy.Faults(Plan with { Privacy = Plan.Privacy with { Delta = 1e-3 } }, 10, "job.conf")
                 .Select(fault => fault.Number),
-            Has.None.EqualTo(FaultNumber.DeltaOutOfRange));
+            Has.None.EqualTo(PrivacyFaults.DeltaOutOfRange));
 
     [Test]
     public void A_share_of_survivors_is_rounded_up_and_the_larger_of_share_and_number_holds()
@@ -136,7 +136,7 @@ public sealed class JobPrivacyTests
 
         var fault = JobPrivacy.Faults(refused, 10, "job.conf").Single();
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.PrivacyNotTrained));
+        Assert.That(fault.Number, Is.EqualTo(TrainingFaults.PrivacyNotTrained));
         Assert.That(fault.Where, Is.EqualTo("job.conf: job.privacy.mode"));
         Assert.That(JobPrivacy.Faults(accepted, 10, "job.conf"), Is.Empty);
     }

@@ -24,7 +24,7 @@ public class ModelRulesTests
                 Evaluation = new EvaluationPlan(1, metric)
             };
             var fits = metric == Metric.Auto || ModelRules.MetricsOf(outcome).Contains(metric);
-            Assert.That(Numbers(plan), Is.EqualTo(fits ? [] : new[] { FaultNumber.MetricNotOfModel }), $"{outcome}");
+            Assert.That(Numbers(plan), Is.EqualTo(fits ? [] : new[] { TrainingFaults.MetricNotOfModel }), $"{outcome}");
         }
     }
 
@@ -34,7 +34,7 @@ public class ModelRulesTests
         var plan = Plan with { Model = Plan.Model with { Outcome = OutcomeKind.Real } };
         var fault = ModelRules.Faults(plan, "job.conf").Single();
         Assert.That((fault.Number, fault.Where),
-            Is.EqualTo((FaultNumber.OutcomeNotOfModel, "job.conf: job.model.kind")));
+            Is.EqualTo((TrainingFaults.OutcomeNotOfModel, "job.conf: job.model.kind")));
         Assert.That(fault.ToString(),
             Does.Contain("real target").And.Contain("only survival").And.Contain("Choose another model, or another target."));
     }

@@ -136,7 +136,7 @@ public sealed class NetworkTrainingTests
 
         await federation.RunAsync((_, _) => 1);
 
-        Assert.That(federation.ListWarnings().Single().Number, Is.EqualTo(FaultNumber.UpdatesRounded));
+        Assert.That(federation.ListWarnings().Single().Number, Is.EqualTo(TrainingFaults.UpdatesRounded));
     }
 
     [Test]
@@ -153,8 +153,8 @@ public sealed class NetworkTrainingTests
         });
 
         var warnings = federation.ListWarnings().ToDictionary(fault => fault.Number, fault => $"{fault}");
-        Assert.That(warnings[FaultNumber.UpdatesShortened], Does.Contain("Beyond the range: 'temperature'."));
-        Assert.That(warnings[FaultNumber.StatisticsBeyondRange], Does.Contain(": 'bn.running_var'."));
+        Assert.That(warnings[TrainingFaults.UpdatesShortened], Does.Contain("Beyond the range: 'temperature'."));
+        Assert.That(warnings[TrainingFaults.StatisticsBeyondRange], Does.Contain(": 'bn.running_var'."));
         Assert.That(warnings.Values, Has.None.Contain("learning-rate"));
         Assert.That(federation[Variance], Is.EqualTo(1e9).Within(64));
     }

@@ -36,7 +36,7 @@ public class PlanCheckTests
                 Assert.That(Faults(plan), Has.None.Matches<Fault>(fault => fault.Where.Contains("job.evaluation")));
             else
                 Assert.That(Faults(plan), Has.One.Matches<Fault>(
-                    fault => fault.Number == FaultNumber.NotAllowedTogether && fault.Where == $"job.conf: {path}"));
+                    fault => fault.Number == InputFaults.NotAllowedTogether && fault.Where == $"job.conf: {path}"));
         }
     }
 
@@ -75,7 +75,7 @@ public class PlanCheckTests
         else
         {
             Assert.That(Faults(plan, hospitals: 10), Has.One.Property("Number").EqualTo(
-                FaultNumber.ModeNeedsOtherSettings).And.Property("Fix").StartsWith("Set it to 5 or fewer"));
+                PrivacyFaults.ModeNeedsOtherSettings).And.Property("Fix").StartsWith("Set it to 5 or fewer"));
             Assert.Throws<ArgumentOutOfRangeException>(() => RoundCode.ChooseThresholds(plan, cohort),
                 "no round of this job could be opened");
         }

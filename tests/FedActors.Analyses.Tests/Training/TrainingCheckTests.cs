@@ -41,7 +41,7 @@ public sealed class TrainingCheckTests
     {
         var fault = Of(Rounds(RanAway[name], shortened: 1))!;
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainingRanAway));
+        Assert.That(fault.Number, Is.EqualTo(TrainingFaults.TrainingRanAway));
         Assert.That(fault.Fix, Does.Match("scale.*999999.*learning-rate").And.Not.Contain("range"));
     }
 
@@ -50,7 +50,7 @@ public sealed class TrainingCheckTests
 
     [Test]
     public void Training_that_fails_at_a_hospital_is_reported_from_the_first_round_on() =>
-        Assert.That(Of([Rounds([0.69])[0] with { Failed = 1 }])!.Number, Is.EqualTo(FaultNumber.TrainingRanAway));
+        Assert.That(Of([Rounds([0.69])[0] with { Failed = 1 }])!.Number, Is.EqualTo(TrainingFaults.TrainingRanAway));
 
     [Test]
     public void Updates_that_are_shortened_in_most_rounds_while_the_loss_falls_name_the_range_last()
@@ -58,7 +58,7 @@ public sealed class TrainingCheckTests
         var falling = Healthy["the breast tumour job"];
         var fault = Of(Rounds(falling, shortened: 2))!;
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.UpdatesShortened));
+        Assert.That(fault.Number, Is.EqualTo(TrainingFaults.UpdatesShortened));
         Assert.That(fault.What, Does.EndWith("Beyond the range: 'bias'."));
         Assert.That(fault.Fix,
             Does.Match("scale.*999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));
@@ -83,7 +83,7 @@ public sealed class TrainingCheckTests
             hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
             default, 0.69, null, counted, 0, 0, TimeSpan.Zero, default);
         Assert.That(TrainingCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number,
-            Is.EqualTo(warns ? FaultNumber.WeightCapped : null));
+            Is.EqualTo(warns ? TrainingFaults.WeightCapped : null));
     }
 
     [Test]

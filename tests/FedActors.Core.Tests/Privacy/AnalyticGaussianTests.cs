@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 
@@ -50,11 +51,11 @@ public sealed class AnalyticGaussianTests
     public void Epsilon_is_zero_if_delta_is_large_enough() =>
         Assert.That(AnalyticGaussian.Epsilon(0.01, 0.1), Is.Zero);
 
-    [TestCase(0, 1e-6, FaultNumber.EpsilonOutOfRange)]
-    [TestCase(-1, 1e-6, FaultNumber.EpsilonOutOfRange)]
-    [TestCase(double.NaN, 1e-6, FaultNumber.EpsilonOutOfRange)]
-    [TestCase(1, 0, FaultNumber.DeltaOutOfRange)]
-    [TestCase(1, 1, FaultNumber.DeltaOutOfRange)]
+    [TestCase(0, 1e-6, "FA-6001")]
+    [TestCase(-1, 1e-6, "FA-6001")]
+    [TestCase(double.NaN, 1e-6, "FA-6001")]
+    [TestCase(1, 0, "FA-6002")]
+    [TestCase(1, 1, "FA-6002")]
     public void An_epsilon_or_delta_out_of_range_is_refused(double epsilon, double delta, FaultNumber number)
     {
         var refused = Assert.Throws<FaultException>(() => AnalyticGaussian.Sigma(epsilon, delta))!;

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 
@@ -73,7 +74,7 @@ public sealed class CalibrationTests
             Is.GreaterThan(Calibration.Noise(RdpAccountant.Standard, 3, 1e-6, 0.02, 500).NoiseMultiplier));
         Assert.That(
             Assert.Throws<FaultException>(() => Calibration.Noise(spent, 0.5, 1e-6, 0.02, 1))!.Faults.Single().Number,
-            Is.EqualTo(FaultNumber.BudgetOutOfReach));
+            Is.EqualTo(PrivacyFaults.BudgetOutOfReach));
     }
 
     [Test]
@@ -88,7 +89,7 @@ public sealed class CalibrationTests
                 Calibration.Noise(RdpAccountant.Standard, 0, 1, 2, 0))!.Faults.Select(fault => fault.Number),
             Is.EqualTo((FaultNumber[])
             [
-                FaultNumber.EpsilonOutOfRange, FaultNumber.DeltaOutOfRange, FaultNumber.SamplingRateOutOfRange,
-                FaultNumber.StepsOutOfRange,
+                PrivacyFaults.EpsilonOutOfRange, PrivacyFaults.DeltaOutOfRange, PrivacyFaults.SamplingRateOutOfRange,
+                PrivacyFaults.StepsOutOfRange,
             ]));
 }

@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
@@ -140,7 +141,7 @@ public sealed class NoisyGridTests
     public void Shares_too_small_to_add_up_to_one_discrete_gaussian_are_refused()
     {
         var refusal = Assert.Throws<FaultException>(() => new NoisyGrid(10, 1, 1, shares: 50, bits: 4, mostUnits: 10));
-        Assert.That(refusal!.Faults.Single().Number, Is.EqualTo(FaultNumber.NoiseShareTooSmall));
+        Assert.That(refusal!.Faults.Single().Number, Is.EqualTo(PrivacyFaults.NoiseShareTooSmall));
     }
 
     [Test]

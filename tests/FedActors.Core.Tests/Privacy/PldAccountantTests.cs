@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 
@@ -252,5 +253,5 @@ public sealed class PldAccountantTests
             Assert.Throws<FaultException>(() =>
                 PldAccountant.Empty.Compose(new DpEvent.DistributedDiscreteGaussian(1, 1, 1, 10, 2, 1, 1)))!
                 .Faults.Single(),
-            Has.Property("Number").EqualTo(FaultNumber.EventNotAccounted).And.Property("What").Contains("Distributed"));
+            Has.Property("Number").EqualTo(PrivacyFaults.EventNotAccounted).And.Property("What").Contains("Distributed"));
 }

@@ -1,6 +1,5 @@
 using CsCheck;
 using FedActors.Core.Privacy;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;

@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 
@@ -247,8 +248,8 @@ public sealed class RdpAccountantTests
                 accountant.Compose(new DpEvent.SampledGaussian(rate, noise, steps)))!;
             Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.BadInput));
             Assert.That(refused.Faults.Select(fault => fault.Number), Is.SubsetOf(
-                (FaultNumber[])[FaultNumber.SamplingRateOutOfRange, FaultNumber.NoiseMultiplierOutOfRange,
-                    FaultNumber.StepsOutOfRange]));
+                (FaultNumber[])[PrivacyFaults.SamplingRateOutOfRange, PrivacyFaults.NoiseMultiplierOutOfRange,
+                    PrivacyFaults.StepsOutOfRange]));
             if (steps == -5)
                 Assert.That(refused.Faults, Has.Length.EqualTo(3));
         }
@@ -263,7 +264,7 @@ public sealed class RdpAccountantTests
         foreach (var accountant in (IPrivacyAccountant[])[RdpAccountant.Standard, PldAccountant.Empty])
             Assert.That(
                 Assert.Throws<FaultException>(() => accountant.Spent(delta))!.Faults.Single().Number,
-                Is.EqualTo(FaultNumber.DeltaOutOfRange));
+                Is.EqualTo(PrivacyFaults.DeltaOutOfRange));
     }
 
     private static double[] DivergenceOf(double rate, double noise) =>

@@ -93,7 +93,7 @@ public sealed class PatientFolderTests
         _disk.Write("images/a.png", "A");
         var source = _disk.Query("") with { MayQuote = isScreen };
         var fault = new PatientFolder(Rows(0), Rows(1), source).MissingFiles()!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.DataFileMissing));
+        Assert.That(fault.Number, Is.EqualTo(InputFaults.DataFileMissing));
         Assert.That($"{fault}", isScreen ? Does.Contain("images/b.png") : Does.Not.Contain("b.png"));
     }
 
@@ -202,7 +202,7 @@ public sealed class PatientFolderTests
     {
         var records = MadeUpColumns.RecordsOf(1, MadeUpColumns.Words("file", name));
         var fault = Assert.Throws<FaultException>(() => _ = new PatientFolder(records, records, _disk.Query("")))!.Faults[0];
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.ValueNotAllowed));
+        Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.ValueNotAllowed));
     }
 
     // Each file holds its own name.

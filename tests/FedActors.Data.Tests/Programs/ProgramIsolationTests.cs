@@ -132,7 +132,7 @@ public sealed class ProgramIsolationTests : IDisposable
 
         var fault = Assert.ThrowsAsync<FaultException>(() => RunAsync(trainer, Job, stop))!.Faults[0];
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerOverLimit), $"{fault}");
+        Assert.That(fault.Number, Is.EqualTo(DataFaults.TrainerOverLimit), $"{fault}");
         Assert.That(fault.Fix, Does.EndWith($"{key}."));
     }
 

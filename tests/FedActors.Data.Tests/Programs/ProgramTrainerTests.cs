@@ -182,10 +182,10 @@ public sealed class ProgramTrainerTests
         Assert.That(await TrainAsync(trainer, 1, stop), Is.EqualTo(new double[] { 1, 1, 1, 1 }));
     }
 
-    [TestCase("crashes", FaultNumber.TrainerFailed)]
-    [TestCase("hangs", FaultNumber.TrainerHangs)]
-    [TestCase("returns other shapes", FaultNumber.TrainerResultUnfit)]
-    [TestCase("returns infinite weights", FaultNumber.TrainerResultUnfit)]
+    [TestCase("crashes", "FA-4052")]
+    [TestCase("hangs", "FA-4053")]
+    [TestCase("returns other shapes", "FA-4054")]
+    [TestCase("returns infinite weights", "FA-4054")]
     public async Task A_faulty_program_gets_a_second_chance_and_then_fails(
         string manner, FaultNumber number, CancellationToken stop)
     {
@@ -282,7 +282,7 @@ public sealed class ProgramTrainerTests
             Folder = missing == "trainer.py" ? _disk.Folder : program.Folder,
         });
         var fault = (await trainer.PrepareAsync(Plan, default)).Fault!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.TrainerMissing));
+        Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.TrainerMissing));
         Assert.That(fault.What, Does.Contain(missing));
     }
 

@@ -47,7 +47,7 @@ public sealed class DeclaredValuesTests
     {
         var fault = Assert.Throws<FaultException>(() => _files.Read(query))!.Faults[0];
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.QueryFailed));
+        Assert.That(fault.Number, Is.EqualTo(DataFaults.QueryFailed));
         Assert.That($"{fault}", Does.Contain(advice).And.Not.Contain("/2018").And.Not.Contain("-2018"));
     }
 

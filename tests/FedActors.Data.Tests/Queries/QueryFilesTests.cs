@@ -569,13 +569,13 @@ public sealed class QueryFilesTests
     {
         var fault = FaultOf("SELECT * FROM 'q.csv'");
         Assert.That((fault.Number, fault.What),
-            Is.EqualTo((FaultNumber.DataFileMissing, $"There is no file 'q.csv' in {_files.Folder}.")));
+            Is.EqualTo((InputFaults.DataFileMissing, $"There is no file 'q.csv' in {_files.Folder}.")));
         var known = FaultOf(_files.Query("SELECT * FROM 'q.csv'") with
         {
             Story = DataStory.None with { Source = "https://example.org" },
         });
         Assert.That((known.Number, known.Fix),
-            Is.EqualTo((FaultNumber.DataNotGiven,
+            Is.EqualTo((DataFaults.DataNotGiven,
                 "Get the file from https://example.org. Then name its folder: --data DIR.")));
     }
 
@@ -585,7 +585,7 @@ public sealed class QueryFilesTests
         var source = _files.Query("SELECT * FROM 'p.csv'");
         PatientSource With(Digest sum) =>
             source with { Sha256 = ImmutableSortedDictionary<string, Digest>.Empty.Add("p.csv", sum) };
-        Assert.That(FaultOf(With(Digest.Of([1]))).Number, Is.EqualTo(FaultNumber.ChecksumDiffers));
+        Assert.That(FaultOf(With(Digest.Of([1]))).Number, Is.EqualTo(DataFaults.ChecksumDiffers));
         var right = Digest.Of(File.ReadAllBytes(Path.Combine(_files.Folder, "p.csv")));
         Assert.That(PatientFiles.Read(With(right)).Rows, Is.EqualTo(2));
     }
@@ -618,7 +618,7 @@ public sealed class QueryFilesTests
     {
         _files.Write("secret.csv", "name,age\nEve,73\n");
         var fault = FaultOf(query.Replace("FOLDER", _files.Folder, StringComparison.Ordinal));
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.QueryFailed), fault.ToString());
+        Assert.That(fault.Number, Is.EqualTo(DataFaults.QueryFailed), fault.ToString());
         Assert.That($"{fault}", Does.Not.Contain("Eve"));
         Assert.That(Directory.GetFileSystemEntries(_files.Folder).Select(Path.GetFileName),
             Is.EquivalentTo(new[] { "p.csv", "secret.csv" }));
@@ -904,7 +904,7 @@ public sealed class QueryFilesTests
 
     [Test]
     public void A_query_without_rows_is_named() =>
-        Assert.That(FaultOf("SELECT * FROM 'p.csv' WHERE age > 100").Number, Is.EqualTo(FaultNumber.EmptyHospital));
+        Assert.That(FaultOf("SELECT * FROM 'p.csv' WHERE age > 100").Number, Is.EqualTo(AnalysisFaults.EmptyHospital));
 
     [TestCase("Jane 471")]
     [TestCase("Jane O'Neil 471")]

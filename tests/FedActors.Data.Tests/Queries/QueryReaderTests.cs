@@ -103,7 +103,7 @@ public sealed class QueryReaderTests
     {
         _files.Write("long.csv", "patient,age\n9223372036854775808,1\n9223372036854775809,2\n");
         var fault = FaultOf(query);
-        Assert.That((fault.Number, fault.Fix.Contains("'VARCHAR'")), Is.EqualTo((FaultNumber.ValueNotAllowed, true)));
+        Assert.That((fault.Number, fault.Fix.Contains("'VARCHAR'")), Is.EqualTo((AnalysisFaults.ValueNotAllowed, true)));
     }
 
     [TestCase("SELECT DATE '1950-02-03' AS born")]
@@ -121,14 +121,14 @@ public sealed class QueryReaderTests
     public void A_value_that_is_no_number_and_no_word_is_refused_with_advice(string query, string advice)
     {
         var fault = FaultOf(query);
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.ValueNotAllowed));
+        Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.ValueNotAllowed));
         Assert.That(fault.Fix, Does.Contain(advice));
     }
 
     [TestCase("SELECT 1 AS age, 2 AS age")]
     [TestCase("SELECT 1 AS age, 2 AS \"AGE\"")]
     public void Two_columns_of_one_name_are_refused(string query) =>
-        Assert.That(FaultOf(query).Number, Is.EqualTo(FaultNumber.DuplicateName));
+        Assert.That(FaultOf(query).Number, Is.EqualTo(InputFaults.DuplicateName));
 
     [Test]
     public void A_JSON_file_with_the_names_of_patients_as_keys_puts_no_name_into_the_log()

@@ -143,7 +143,7 @@ public sealed class QueryRulesTests
     public void A_query_in_which_one_patient_can_change_anothers_row_is_refused(string query, string why)
     {
         var fault = Assert.Throws<FaultException>(() => QueryRules.Check(SourceOf(query)))!.Faults.Single();
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.PatientsDependOnOthers));
+        Assert.That(fault.Number, Is.EqualTo(DataFaults.PatientsDependOnOthers));
         Assert.That(fault.What, Does.StartWith("The query has ").And.Contain(why));
     }
 

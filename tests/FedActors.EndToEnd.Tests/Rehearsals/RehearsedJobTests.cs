@@ -87,7 +87,7 @@ public sealed class RehearsedJobTests
 
         var fault = Refusal(() => RehearsedJob.Load(job.Options, freeBytes: 800L << 20, CancellationToken.None));
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.RehearsalTooLarge));
+        Assert.That(fault.Number, Is.EqualTo(SimulationFaults.RehearsalTooLarge));
         Assert.That(fault.What, Does.Contain("of 3 hospitals").And.Contain("enough for 2 hospitals"));
     }
 
@@ -96,7 +96,7 @@ public sealed class RehearsedJobTests
     {
         using var job = new MadeUpJob("start-from = first");
 
-        Assert.That(Refusal(() => ReadAtHub(job.Options)).Number, Is.EqualTo(FaultNumber.NotForRehearsal));
+        Assert.That(Refusal(() => ReadAtHub(job.Options)).Number, Is.EqualTo(SimulationFaults.NotForRehearsal));
     }
 
     [TestCase("nodes/berlin/patients.ledger")]
@@ -110,7 +110,7 @@ public sealed class RehearsedJobTests
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         File.WriteAllText(file, "precious");
 
-        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(FaultNumber.OutputHoldsAnotherJob));
+        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(SimulationFaults.OutputHoldsAnotherJob));
         Assert.That(Directory.GetFiles(job.Out, "*", SearchOption.AllDirectories), Is.EqualTo([file]));
     }
 
@@ -122,7 +122,7 @@ public sealed class RehearsedJobTests
         using (RehearsalFolder.Open(job.Out))
         {
             File.WriteAllText(model, "old");
-            Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(FaultNumber.OutputInUse));
+            Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(DataFaults.OutputInUse));
             Assert.That(model, Does.Exist);
         }
 

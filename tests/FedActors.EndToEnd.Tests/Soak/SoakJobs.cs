@@ -203,6 +203,6 @@ internal sealed class SoakJobs(ProcessFederation federation)
 
     private sealed record Outcome(string Kind, string Name, TimeSpan Time, string? Result, string Failure)
     {
-        public bool HasSpentItsRounds => Failure.Contains(FaultNumber.GrantExhausted.Code(), StringComparison.Ordinal);
+        public bool HasSpentItsRounds => Failure.Contains(PrivacyFaults.GrantExhausted.Code(), StringComparison.Ordinal);
     }
 }

@@ -16,13 +16,13 @@ internal sealed class MemoryReleases : IReleaseRecord
     public void Check()
     {
         if (IsDamaged)
-            throw new FaultException(new Fault(FaultNumber.ReleaseRecordDamaged, "A test.", "/secret/path", ""));
+            throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged, "A test.", "/secret/path", ""));
     }
 
     public Digest Append(ReleaseEntry entry)
     {
         if (IsFull)
-            throw new FaultException(new Fault(FaultNumber.ReleaseNotRecorded, "A test.", "/secret/path", ""));
+            throw new FaultException(new Fault(HospitalFaults.ReleaseNotRecorded, "A test.", "/secret/path", ""));
         Entries.Add(entry);
         return Digest.Of([(byte)Entries.Count]);
     }

@@ -122,7 +122,7 @@ public sealed class ParticipationStateTests
     [Test]
     public void A_model_that_does_not_fit_the_patients_is_declined_with_fault_number_and_setting()
     {
-        var misfit = new Fault(FaultNumber.HospitalUnfit, "There is no column 'x'.", "job.inputs", "Add it.");
+        var misfit = new Fault(AnalysisFaults.HospitalUnfit, "There is no column 'x'.", "job.inputs", "Add it.");
         var decline = (OfferAnswer.Decline)ParticipationState.Create(Berlin)
             .AnswerTraining(Offer(1), Facts with { Misfit = misfit });
         Assert.That(decline.Reason, Is.EqualTo(DropReason.Refused));

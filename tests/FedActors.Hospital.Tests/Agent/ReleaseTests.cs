@@ -75,7 +75,7 @@ public sealed class ReleaseTests : IDisposable
 
         var declined = (RoundProtocol.Declined)ListMessages(machine, await RunAsync(task)).Single();
 
-        Assert.That(declined.Number, Is.EqualTo(FaultNumber.ReleaseNotRecorded));
+        Assert.That(declined.Number, Is.EqualTo(HospitalFaults.ReleaseNotRecorded));
         Assert.That(declined.Detail, Does.StartWith("FA-8200").And.Not.Contain("/secret/path"));
     }
 

@@ -46,26 +46,26 @@ public sealed class PolicyRulesTests
     private static IEnumerable<TestCaseData> Offences() =>
     [
         new(Policy, Plan with { Privacy = new PrivacyPlan(PrivacyMode.Off) }, "without-noise",
-            FaultNumber.ModeNotAllowed),
-        new(Policy with { Modes = [PrivacyMode.PatientDistributed] }, Plan, "modes", FaultNumber.ModeNotAllowed),
+            PrivacyFaults.ModeNotAllowed),
+        new(Policy with { Modes = [PrivacyMode.PatientDistributed] }, Plan, "modes", PrivacyFaults.ModeNotAllowed),
         new(Policy, Plan with { Privacy = Plan.Privacy with { Epsilon = 2.01 } }, "epsilon-per-job",
-            FaultNumber.JobBudgetAbovePolicy),
+            HospitalFaults.JobBudgetAbovePolicy),
         new(Policy, Plan with { Privacy = Plan.Privacy with { Delta = 1.1e-6 } }, "delta-per-job",
-            FaultNumber.JobBudgetAbovePolicy),
+            HospitalFaults.JobBudgetAbovePolicy),
         new(Policy with { MinimumNoiseMultiplier = 20 }, Plan, "minimum-noise-multiplier",
-            FaultNumber.NoiseBelowPolicy),
+            HospitalFaults.NoiseBelowPolicy),
         new(Policy, Plan with { Privacy = Plan.Privacy with { SamplingRate = 0.26 } }, "maximum-sampling-rate",
-            FaultNumber.SamplingAbovePolicy),
+            HospitalFaults.SamplingAbovePolicy),
         new(Policy, Plan with { Privacy = Plan.Privacy with { Spare = 0.51 } }, "maximum-rounds",
-            FaultNumber.RoundsAbovePolicy),
+            HospitalFaults.RoundsAbovePolicy),
         new(Policy, Plan with { Privacy = Shared with { MinimumSurvivors = 4 } }, "minimum-survivors",
-            FaultNumber.SurvivorsBelowPolicy),
+            HospitalFaults.SurvivorsBelowPolicy),
         new(Policy, Plan with { Privacy = Shared with { AssumedColluders = 0 } }, "assumed-colluders",
-            FaultNumber.SurvivorsBelowPolicy),
+            HospitalFaults.SurvivorsBelowPolicy),
         new(Policy, Plan with { Cohort = Plan.Cohort with { Minimum = 3 } }, "minimum-cohort",
-            FaultNumber.CohortBelowPolicy),
-        new(Policy, Plan with { DistinctPatients = 499 }, "minimum-patients", FaultNumber.PatientsBelowPolicy),
-        new(Policy, Plan with { Patients = 499 }, "minimum-patients", FaultNumber.PatientsBelowPolicy),
+            PrivacyFaults.CohortBelowPolicy),
+        new(Policy, Plan with { DistinctPatients = 499 }, "minimum-patients", HospitalFaults.PatientsBelowPolicy),
+        new(Policy, Plan with { Patients = 499 }, "minimum-patients", HospitalFaults.PatientsBelowPolicy),
         new(Policy, Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = false } },
             "secure-aggregation-required",
             FaultNumber.SecureSumsRequired),
@@ -76,15 +76,15 @@ public sealed class PolicyRulesTests
         Shaping("maximum-l2-per-patient", training => training with { L2 = 101 }),
         Shaping("maximum-proximal-mu", training => training with { Algorithm = Algorithm.FedProx, ProximalMu = 0.6 }),
         new(Policy, Plan with { SecureAggregation = Plan.SecureAggregation with { Range = 0.9 } }, "minimum-range",
-            FaultNumber.UpdateAgainstPolicy),
+            TrainingFaults.UpdateAgainstPolicy),
         new(Policy, Plan with { Model = Plan.Model with { Kind = ModelKind.Mlp, Hidden = [34] } }, "maximum-weights",
-            FaultNumber.UpdateAgainstPolicy),
+            TrainingFaults.UpdateAgainstPolicy),
         new(Policy, Plan with { Model = Plan.Model with { Kind = ModelKind.Mlp, Hidden = [65536, 65536, 65536] } },
-            "maximum-weights", FaultNumber.UpdateAgainstPolicy),
+            "maximum-weights", TrainingFaults.UpdateAgainstPolicy),
     ];
 
     private static TestCaseData Shaping(string rule, Func<TrainingPlan, TrainingPlan> change) =>
-        new(Policy, Plan with { Training = change(Plan.Training) }, rule, FaultNumber.UpdateAgainstPolicy);
+        new(Policy, Plan with { Training = change(Plan.Training) }, rule, TrainingFaults.UpdateAgainstPolicy);
 
     // With noise a batch of a fixed size is refused for another reason.
     [Test]
@@ -164,7 +164,7 @@ public sealed class PolicyRulesTests
     [Test]
     public void A_job_with_noise_is_refused_where_there_is_no_policy() =>
         Assert.That(Answer(Plan, null),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith(FaultNumber.PolicyMissing.Code()));
+            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith(PrivacyFaults.PolicyMissing.Code()));
 
     [Test]
     public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_plan_says() =>

@@ -165,7 +165,7 @@ public sealed class ReleaseFileTests : IDisposable
     private static void AssertDamaged(Action use)
     {
         var refused = Assert.Throws<FaultException>(() => use())!;
-        Assert.That(refused.Faults[0].Number, Is.EqualTo(FaultNumber.ReleaseRecordDamaged));
+        Assert.That(refused.Faults[0].Number, Is.EqualTo(HospitalFaults.ReleaseRecordDamaged));
         Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.VerificationFailed));
     }
 

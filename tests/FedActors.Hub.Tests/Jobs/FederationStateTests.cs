@@ -87,8 +87,8 @@ public sealed class FederationStateTests
         var state = Started();
         FaultNumber[] numbers =
         [
-            FaultNumber.TooFewHospitals, FaultNumber.JournalFailed, FaultNumber.JobAborted, FaultNumber.MembersChanged,
-            FaultNumber.SecaggTooFew,
+            HubFaults.TooFewHospitals, FileFaults.JournalFailed, HubFaults.JobAborted, HubFaults.MembersChanged,
+            SumFaults.SecaggTooFew,
         ];
         for (var i = 0; i < numbers.Length; i++)
         {
@@ -112,7 +112,7 @@ public sealed class FederationStateTests
             .Single());
 
     private static SupervisionProtocol.RoundFailed Failed(RoundId id) =>
-        new(id, FaultNumber.TooFewHospitals, "few", []);
+        new(id, HubFaults.TooFewHospitals, "few", []);
 
     private static RoundRecord Record(int round, string model, int attempt = 1) => new(
         new RoundId("job", round, attempt), Roster, [], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)), 0.5, null,

@@ -34,7 +34,7 @@ public sealed class InvitationTests
         var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "away" : null));
 
         Assert.That((ready.Cohort, ready.NeedsAll), Is.EqualTo((Members, true)));
-        Assert.That(blocked.Number, Is.EqualTo(FaultNumber.SameHospitalsOnly));
+        Assert.That(blocked.Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
         Assert.That(blocked.Reason, Does.Contain("Not there: f (away)"));
     }
 
@@ -43,7 +43,7 @@ public sealed class InvitationTests
     {
         var blocked = Blocked(Ask(Plan, "bcd"));
 
-        Assert.That(blocked.Number, Is.EqualTo(FaultNumber.TooFewHospitals));
+        Assert.That(blocked.Number, Is.EqualTo(HubFaults.TooFewHospitals));
         Assert.That(blocked.Reason, Does.Contain("3 of 6 can take part now").And.Contain("c (away)"));
     }
 

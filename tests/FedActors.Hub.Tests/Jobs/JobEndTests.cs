@@ -27,14 +27,14 @@ public sealed class JobEndTests
 
         Assert.That(JobEnd.After(Plan, Hospitals, enough, attempts: 1), Is.Null);
         var fault = JobEnd.After(Plan, Hospitals, tooMany, attempts: 1)!;
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.BudgetExhausted),
+        Assert.That(fault.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted),
             "the fault number that the hospitals report");
         Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
     }
 
     [Test]
     public void A_refusal_cannot_pose_as_an_interruption_that_the_hub_would_retry_for_ever(
-        [Values(FaultNumber.JobAborted, FaultNumber.JournalFailed)] FaultNumber claimed)
+        [Values(HubFaults.JobAborted, FileFaults.JournalFailed)] FaultNumber claimed)
     {
         var failed = Failed(Hospitals, DropReason.PrivacyRefused);
         failed = failed with { Dropped = [.. failed.Dropped.Select(drop => drop with { Number = claimed })] };
@@ -47,7 +47,7 @@ public sealed class JobEndTests
     {
         var fault = JobEnd.After(Plan, Hospitals, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
 
-        Assert.That(fault.Number, Is.EqualTo(FaultNumber.HubBehind));
+        Assert.That(fault.Number, Is.EqualTo(HubFaults.HubBehind));
         Assert.That(fault.Fix, Does.Contain("start-from = job"));
         var first = Failed(Hospitals, DropReason.Ahead) with { Id = new RoundId("job", 1, 1) };
         Assert.That(JobEnd.After(Plan, Hospitals, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
@@ -60,7 +60,7 @@ public sealed class JobEndTests
 
         Assert.That(JobEnd.After(Plan, Hospitals, silent, attempts: 2), Is.Null);
         var fault = JobEnd.After(Plan, Hospitals, silent, attempts: 3)!;
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((FaultNumber.TooFewHospitals, "job.cohort.minimum")));
+        Assert.That((fault.Number, fault.Where), Is.EqualTo((HubFaults.TooFewHospitals, "job.cohort.minimum")));
     }
 
     [Test]
@@ -69,23 +69,23 @@ public sealed class JobEndTests
         var one = Failed(1, DropReason.Ahead);
         var plan = Plan with { Cohort = Plan.Cohort with { Require = [new HospitalId("h0")] } };
 
-        Assert.That(JobEnd.After(plan, Hospitals, one, attempts: 1)!.Number, Is.EqualTo(FaultNumber.HubBehind));
+        Assert.That(JobEnd.After(plan, Hospitals, one, attempts: 1)!.Number, Is.EqualTo(HubFaults.HubBehind));
     }
 
     [Test]
     public void A_journal_that_failed_ends_the_job_at_once()
     {
         var failed = new SupervisionProtocol.RoundFailed(
-            new RoundId("job", 7, 1), FaultNumber.JournalFailed, "The disk is full.", []);
+            new RoundId("job", 7, 1), FileFaults.JournalFailed, "The disk is full.", []);
 
-        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(FaultNumber.JournalFailed));
+        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(FileFaults.JournalFailed));
     }
 
     private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(
-        new RoundId("job", 7, 1), FaultNumber.TooFewHospitals, "Too few.",
+        new RoundId("job", 7, 1), HubFaults.TooFewHospitals, "Too few.",
         [.. Enumerable.Range(0, dropped).Select(i =>
             new Dropout(new HospitalId($"h{i}"), RoundPhase.Training, reason, "FA-6010: no budget.")
             {
-                Number = FaultNumber.BudgetExhausted,
+                Number = PrivacyFaults.BudgetExhausted,
             })]);
 }

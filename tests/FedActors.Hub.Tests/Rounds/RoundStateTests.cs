@@ -57,7 +57,7 @@ public sealed class RoundStateTests
     public void A_cohort_below_the_minimum_never_opens() =>
         Assert.That(
             Events(New(minimum: 5).DecideOpen(Plan, Model, Cohort, Now)).Single(),
-            Is.InstanceOf<RoundEvent.Aborted>().With.Property("Number").EqualTo(FaultNumber.TooFewHospitals));
+            Is.InstanceOf<RoundEvent.Aborted>().With.Property("Number").EqualTo(HubFaults.TooFewHospitals));
 
     [Test]
     public void The_survivor_set_names_who_is_in_and_why_each_other_is_not()
@@ -89,7 +89,7 @@ public sealed class RoundStateTests
     {
         var state = Fixed().Drop(Cohort[0], DropReason.Silent, "No answer during Unmasking.");
 
-        var aborted = (RoundEvent.Aborted)Events(state.DecideAbort(FaultNumber.SecaggTooFew, "Too few.", Now)).Single();
+        var aborted = (RoundEvent.Aborted)Events(state.DecideAbort(SumFaults.SecaggTooFew, "Too few.", Now)).Single();
 
         Assert.That(state.Dropped, Is.Empty);
         Assert.That(aborted.Reason, Is.EqualTo("Too few. Missing: a (Silent: No answer during Unmasking.)"));
@@ -100,7 +100,7 @@ public sealed class RoundStateTests
     public void Too_few_survivors_give_no_sum() =>
         Assert.That(
             Events(Opened().DecideSurvivors([Cohort[0]], Sum, 1, Now)).Single(),
-            Is.InstanceOf<RoundEvent.Aborted>().With.Property("Number").EqualTo(FaultNumber.TooFewHospitals));
+            Is.InstanceOf<RoundEvent.Aborted>().With.Property("Number").EqualTo(HubFaults.TooFewHospitals));
 
     [Test]
     public void Hospitals_that_are_out_for_the_same_reason_are_named_together()
@@ -137,7 +137,7 @@ public sealed class RoundStateTests
 
         var aborted = (RoundEvent.Aborted)Events(state.DecideSurvivors([Cohort[0], Cohort[1]], Sum, 1, Now)).Single();
 
-        Assert.That(aborted.Number, Is.EqualTo(FaultNumber.HospitalRequired));
+        Assert.That(aborted.Number, Is.EqualTo(HubFaults.HospitalRequired));
         Assert.That(aborted.Reason, Does.Contain("needs c"));
     }
 
@@ -169,10 +169,10 @@ public sealed class RoundStateTests
         Assert.Throws<InvalidOperationException>(() => Opened().Apply(events[0]));
         Assert.Throws<InvalidOperationException>(() =>
             New().Apply(new RoundEvent.Opened(Now, Id with { Attempt = 2 }, Plan, Model, Cohort, Now)));
-        var aborted = Opened().Apply(new RoundEvent.Aborted(Now, FaultNumber.JobFailed, "x", []));
+        var aborted = Opened().Apply(new RoundEvent.Aborted(Now, JobFaults.JobFailed, "x", []));
         Assert.Throws<InvalidOperationException>(() => aborted.Apply(events[1]));
         Assert.Throws<InvalidOperationException>(() =>
-            aborted.Apply(new RoundEvent.Aborted(Now, FaultNumber.JobFailed, "x", [])));
+            aborted.Apply(new RoundEvent.Aborted(Now, JobFaults.JobFailed, "x", [])));
     }
 
     [Test]

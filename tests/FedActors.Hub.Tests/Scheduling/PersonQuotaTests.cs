@@ -25,7 +25,7 @@ public sealed class PersonQuotaTests
             Apply(new SchedulerEvent.StudyProposed(Now, new SignedStudy(default, Study, "ada", default)));
         }
 
-        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(HubFaults.QuotaReached));
         Assert.That(new PersonQuota(_state, "sam", Now).Check(Study), Is.Null);
         Assert.That(new PersonQuota(_state, "ada", Now.AddDays(PersonQuota.Days)).Check(Study), Is.Null);
     }
@@ -39,7 +39,7 @@ public sealed class PersonQuotaTests
             Assert.That(Ada.Check(Submit($"{i}", bytes: bytes)), Is.Null);
             Apply(Submit($"{i}", bytes: bytes));
         }
-        Assert.That(Ada.Check(Submit("next", bytes: bytes))?.Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(Ada.Check(Submit("next", bytes: bytes))?.Number, Is.EqualTo(HubFaults.QuotaReached));
 
         Apply(new SchedulerEvent.JobEnded(Now, "0", JobStage.Aborted, ""));
 
@@ -57,7 +57,7 @@ public sealed class PersonQuotaTests
         }
         Assert.That(Ada.Check(job), Is.Null);
         Apply(job);
-        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(FaultNumber.QuotaReached));
+        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(HubFaults.QuotaReached));
 
         Apply(new SchedulerEvent.JobEnded(Now, "long", JobStage.Done, ""));
 

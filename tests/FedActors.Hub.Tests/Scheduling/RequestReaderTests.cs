@@ -14,10 +14,10 @@ public sealed class RequestReaderTests
     private static readonly SignedStudy Study =
         new(default, PaperStudy.Plan("ward", new HospitalId("a")), "rita", default);
 
-    [TestCase("a long pattern", FaultNumber.ValueOutOfRange)]
-    [TestCase("many stars", FaultNumber.ValueOutOfRange)]
-    [TestCase("many patterns", FaultNumber.ValueOutOfRange)]
-    [TestCase("a long input", FaultNumber.ColumnNotDeclared)]
+    [TestCase("a long pattern", "FA-1005")]
+    [TestCase("many stars", "FA-1005")]
+    [TestCase("many patterns", "FA-1005")]
+    [TestCase("a long input", "FA-2071")]
     public void Names_and_patterns_beyond_their_limits_are_refused(string kind, FaultNumber expected)
     {
         string[] patterns = kind switch

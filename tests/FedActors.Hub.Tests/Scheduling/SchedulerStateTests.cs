@@ -154,8 +154,8 @@ public sealed class SchedulerStateTests
         string hospitals, bool mayRead)
     {
         var key = Digest.Of("new"u8);
-        var pending = new StudyProtocol.Answer(default, Verdict.Pending, "", FaultNumber.ApprovalPending);
-        var refused = pending with { Verdict = Verdict.Refused, Number = FaultNumber.ApprovalRefused };
+        var pending = new StudyProtocol.Answer(default, Verdict.Pending, "", JobFaults.ApprovalPending);
+        var refused = pending with { Verdict = Verdict.Refused, Number = StudyFaults.ApprovalRefused };
         var answers = hospitals.Split(' ').Select(word => word switch
         {
             "new" => new StudyProtocol.Answer(default, Verdict.Approved) { Readers = [key] },
@@ -163,7 +163,7 @@ public sealed class SchedulerStateTests
             "undecided" => pending,
             "refused" => refused,
             "withdrawn" => refused with { Verdict = Verdict.Withdrawn, Readers = [Digest.Of("old"u8)] },
-            "damaged" => pending with { Number = FaultNumber.StudyBookUnusable },
+            "damaged" => pending with { Number = HospitalFaults.StudyBookUnusable },
             _ => null,
         });
         var other = new SchedulerEvent.JobSubmitted(Now, "other", Sign("text") with { Study = key });

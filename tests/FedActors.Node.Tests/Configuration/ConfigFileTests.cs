@@ -29,13 +29,13 @@ public sealed class ConfigFileTests : IDisposable
                 + "\"0.0.0.0\" } } }");
 
         Assert.That(Faults(), Is.EquivalentTo((FaultNumber[])
-            [FaultNumber.UnknownKey, FaultNumber.UnknownKey, FaultNumber.WrongType, FaultNumber.EndpointNotProtected]));
+            [InputFaults.UnknownKey, InputFaults.UnknownKey, InputFaults.WrongType, NodeFaults.EndpointNotProtected]));
     }
 
-    [TestCase("", FaultNumber.ConfigOfNoKind)]
-    [TestCase("nodes { }", FaultNumber.ConfigOfNoKind)]
-    [TestCase("job { name = j, patient = 3 }", FaultNumber.UnknownKey)]
-    [TestCase("policy { scope = s, nominal-patients = 10, modes = [none] }", FaultNumber.UnknownName)]
+    [TestCase("", "FA-1060")]
+    [TestCase("nodes { }", "FA-1060")]
+    [TestCase("job { name = j, patient = 3 }", "FA-1003")]
+    [TestCase("policy { scope = s, nominal-patients = 10, modes = [none] }", "FA-1007")]
     public void A_wrong_file_of_any_kind_is_refused(string text, FaultNumber number)
     {
         File.WriteAllText(_file, text);

@@ -27,7 +27,7 @@ public sealed class ConsoleServerTests : IConsole
     public void MapPages(IEndpointRouteBuilder routes)
     {
         routes.MapGet(
-            "/", (Visit visit) => visit.Show<Problem>(_text, (Fault[])[new(FaultNumber.Usage, _text, "", "")]));
+            "/", (Visit visit) => visit.Show<Problem>(_text, (Fault[])[new(InputFaults.Usage, _text, "", "")]));
         routes.MapGet("/broken", string () => throw new InvalidOperationException("Mrs Miller, 54"));
         routes.MapPost("/change", (Visit visit) =>
         {

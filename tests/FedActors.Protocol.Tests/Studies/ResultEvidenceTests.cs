@@ -79,7 +79,7 @@ public sealed class ResultEvidenceTests : IDisposable
         var forged = claims.Select(claim => signed with { Claim = claim })
             .Concat(answers.Select(changed => signed with { Answers = changed }));
 
-        Assert.That(forged.Select(one => FindForgery(one)?.Number), Is.All.EqualTo(FaultNumber.SignatureWrong));
+        Assert.That(forged.Select(one => FindForgery(one)?.Number), Is.All.EqualTo(StudyFaults.SignatureWrong));
     }
 
     [Test]
@@ -104,8 +104,8 @@ public sealed class ResultEvidenceTests : IDisposable
     {
         Assert.That(Sign(ResultVerdict.Computed).FindLackOfSigners(), Is.Null);
         Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number,
-            Is.EqualTo(FaultNumber.ResultNotSigned));
-        Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(FaultNumber.ResultNotSigned));
+            Is.EqualTo(StudyFaults.ResultNotSigned));
+        Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(StudyFaults.ResultNotSigned));
     }
 
     private Fault? FindForgery(ResultEvidence evidence) => evidence.FindForgery(_study.Roster, formerKeys: _ => []);

@@ -39,7 +39,7 @@ public sealed class HoconStructureTests
         var fault = Assert.Throws<FaultException>(() => JobFile.Of(Hostile[name], "job.conf", []))!.Faults.Single();
 
         Assert.That(fault.Number, Is.AnyOf(
-            FaultNumber.ConfigTooLarge, FaultNumber.ConfigRefers, FaultNumber.JobFileUnreadable));
+            RuntimeFaults.ConfigTooLarge, RuntimeFaults.ConfigRefers, RuntimeFaults.JobFileUnreadable));
         Assert.That(fault.Where, Does.StartWith("job.conf, line "));
     }
 

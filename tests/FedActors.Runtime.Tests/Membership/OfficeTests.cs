@@ -58,7 +58,7 @@ public sealed class OfficeTests : IDisposable
             _ => text.Replace("127.0.0.1", "10.0.0.1"),
         };
 
-        AssertRefusedAtBerlin(Encoding.UTF8.GetBytes(changed), FaultNumber.MembersFileForged);
+        AssertRefusedAtBerlin(Encoding.UTF8.GetBytes(changed), RuntimeFaults.MembersFileForged);
     }
 
     [Test]
@@ -68,8 +68,8 @@ public sealed class OfficeTests : IDisposable
         using var ownRoot = Certificates.NewRoot("demo office", _thief, _clock.GetUtcNow(), Lifetime);
         using var berlin = _office.Open("berlin");
 
-        AssertRefusedAtBerlin(MembersFile.Sign(list, ownRoot, _thief), FaultNumber.MembersFileForged);
-        AssertRefusedAtBerlin(MembersFile.Sign(list, berlin.Members.Root, _thief), FaultNumber.MembersFileForged);
+        AssertRefusedAtBerlin(MembersFile.Sign(list, ownRoot, _thief), RuntimeFaults.MembersFileForged);
+        AssertRefusedAtBerlin(MembersFile.Sign(list, berlin.Members.Root, _thief), RuntimeFaults.MembersFileForged);
     }
 
     [Test]
@@ -79,7 +79,7 @@ public sealed class OfficeTests : IDisposable
         Authority.Revoke("paris");
         _office.Local.Publish("berlin");
 
-        AssertRefusedAtBerlin(old, FaultNumber.MembersFileOlder);
+        AssertRefusedAtBerlin(old, RuntimeFaults.MembersFileOlder);
     }
 
     [Test]
@@ -93,7 +93,7 @@ public sealed class OfficeTests : IDisposable
 
         File.WriteAllBytes(hub.Folder.MembersPath, old);
 
-        Assert.That(FindFault(() => MemberIdentity.Open(plan, _clock)), Is.EqualTo(FaultNumber.MembersFileOlder));
+        Assert.That(FindFault(() => MemberIdentity.Open(plan, _clock)), Is.EqualTo(RuntimeFaults.MembersFileOlder));
     }
 
     [Test]
@@ -155,7 +155,7 @@ public sealed class OfficeTests : IDisposable
         _clock.Advance(TimeSpan.FromDays(15));
 
         Assert.That(Admit(late), Is.EqualTo("FA-7203"));
-        Assert.That(FindFault(() => Join(invitation)), Is.EqualTo(FaultNumber.InvitationUnusable));
+        Assert.That(FindFault(() => Join(invitation)), Is.EqualTo(RuntimeFaults.InvitationUnusable));
     }
 
     [Test]
@@ -164,7 +164,7 @@ public sealed class OfficeTests : IDisposable
         Authority.Revoke("paris");
         _office.Local.Publish("paris");
 
-        Assert.That(FindFault(() => _office.Open("paris")), Is.EqualTo(FaultNumber.CertificateRevoked));
+        Assert.That(FindFault(() => _office.Open("paris")), Is.EqualTo(RuntimeFaults.CertificateRevoked));
         Assert.That(Admit(Join(Invite("paris"))), Is.EqualTo("FA-7017"));
     }
 
@@ -197,7 +197,7 @@ public sealed class OfficeTests : IDisposable
 
         var fault = FindFault(() => berlin.Accept(Authority.Issue(Lifetime), "office"));
 
-        Assert.That(fault, Is.EqualTo(FaultNumber.MembersFileNotStored));
+        Assert.That(fault, Is.EqualTo(RuntimeFaults.MembersFileNotStored));
         Assert.That(berlin.Roster.Contains(new("paris")), Is.False);
     }
 
@@ -207,11 +207,11 @@ public sealed class OfficeTests : IDisposable
         FaultNumber InviteAs(string name, Role role) =>
             FindFault(() => Authority.Invite(name, role, _office.Folder, Lifetime));
 
-        Assert.That(InviteAs("berlin", Role.Operator), Is.EqualTo(FaultNumber.NameTaken));
-        Assert.That(InviteAs("hub-2", Role.Hub), Is.EqualTo(FaultNumber.NameTaken));
-        Assert.That(InviteAs("../rome", Role.Hospital), Is.EqualTo(FaultNumber.ValueOutOfRange));
-        Assert.That(FindFault(() => Authority.Revoke("rome")), Is.EqualTo(FaultNumber.UnknownMember));
-        Assert.That(FindFault(() => Authority.Revoke("hub")), Is.EqualTo(FaultNumber.UnknownMember));
+        Assert.That(InviteAs("berlin", Role.Operator), Is.EqualTo(RuntimeFaults.NameTaken));
+        Assert.That(InviteAs("hub-2", Role.Hub), Is.EqualTo(RuntimeFaults.NameTaken));
+        Assert.That(InviteAs("../rome", Role.Hospital), Is.EqualTo(InputFaults.ValueOutOfRange));
+        Assert.That(FindFault(() => Authority.Revoke("rome")), Is.EqualTo(RuntimeFaults.UnknownMember));
+        Assert.That(FindFault(() => Authority.Revoke("hub")), Is.EqualTo(RuntimeFaults.UnknownMember));
     }
 
     [Test]
@@ -220,8 +220,8 @@ public sealed class OfficeTests : IDisposable
         var folder = new IdentityFolder(_office.IdentityOf("berlin"));
 
         Assert.That(
-            FindFault(() => folder.Join(Invite("rome"), _clock.GetUtcNow())), Is.EqualTo(FaultNumber.FolderTaken));
-        Assert.That(FindFault(() => _office.Open("nobody")), Is.EqualTo(FaultNumber.IdentityUnreadable));
+            FindFault(() => folder.Join(Invite("rome"), _clock.GetUtcNow())), Is.EqualTo(RuntimeFaults.FolderTaken));
+        Assert.That(FindFault(() => _office.Open("nobody")), Is.EqualTo(RuntimeFaults.IdentityUnreadable));
     }
 
     [Test]
@@ -232,7 +232,7 @@ public sealed class OfficeTests : IDisposable
         var fault = Certificates.FaultOf(
             berlin.Certificate, berlin.Members.Root, Certificates.ServerUsage, _clock.GetUtcNow(), "");
 
-        Assert.That(fault!.Number, Is.EqualTo(FaultNumber.CertificateWrongUsage));
+        Assert.That(fault!.Number, Is.EqualTo(RuntimeFaults.CertificateWrongUsage));
     }
 
     [Test]
@@ -243,7 +243,7 @@ public sealed class OfficeTests : IDisposable
 
         var fault = FindFault(() => CertificateAuthority.Open(folder, () => "sesame", _clock));
 
-        Assert.That(fault, Is.EqualTo(FaultNumber.PassphraseWrong));
+        Assert.That(fault, Is.EqualTo(RuntimeFaults.PassphraseWrong));
         Assert.That(CertificateAuthority.Open(folder, () => "open sesame", _clock).Fingerprint,
             Is.EqualTo(created.Fingerprint));
     }

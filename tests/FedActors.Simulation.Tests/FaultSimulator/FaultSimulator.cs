@@ -218,19 +218,18 @@ internal sealed class FaultSimulator : IDisposable
             FinishJobs();
             var end = Invariants.Ends[job.Name];
             // A renewed snapshot can end the earlier job for good, before it has a model.
-            var hasNoStart = end.Number == FaultNumber.NoModelToStartFrom
-                && Invariants.Ends[job.StartFrom!].Number == FaultNumber.JobRunsOnce;
+            var hasNoStart = end.Number == JobFaults.NoModelToStartFrom
+                && Invariants.Ends[job.StartFrom!].Number == StudyFaults.JobRunsOnce;
             Invariants.Require(IsFinal(end)
                 || hasNoStart, $"Job {job.Name} fails again, without any fault: {end.Reason}");
         }
     }
 
     private static bool IsFinal(SchedulerEvent.JobEnded end) => end.Stage == JobStage.Done
-        || end.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted or FaultNumber.GrantExhausted
-            or FaultNumber.JobRunsOnce;
+        || end.Number.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted, PrivacyFaults.GrantExhausted, StudyFaults.JobRunsOnce);
 
     private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) =>
-        failure.Dropped.Any(dropout => dropout.Number is FaultNumber.RoundsAbovePolicy or FaultNumber.BudgetExhausted);
+        failure.Dropped.Any(dropout => dropout.Number.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted));
 
     // After faults, a hospital may have missed the end of a job. It then frees the job after a day of silence.
     private void CheckIdle()

@@ -78,7 +78,7 @@ public sealed class FaultSimulatorTests
         var run = Run(1, Calm with { Jobs = [Scenario.Forbidden(Calm.Hospitals)] });
 
         Assert.That(
-            run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(FaultNumber.RoundsAbovePolicy));
+            run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(HospitalFaults.RoundsAbovePolicy));
         Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
         Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
@@ -93,7 +93,7 @@ public sealed class FaultSimulatorTests
         var run = Run(1, Calm with { Hospitals = Scenario.Name(5), Jobs = [job] }, lines.Add);
 
         Assert.That(ListRounds(run, "long").Select(round => round.Dropped.Single().Number),
-            Has.Exactly(Scenario.MostRounds).EqualTo(FaultNumber.RoundsAbovePolicy));
+            Has.Exactly(Scenario.MostRounds).EqualTo(HospitalFaults.RoundsAbovePolicy));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
         Assert.That(lines.Count(line => line.Contains("h1/agent gets RoundOffered")), Is.InRange(1, 2));
     }

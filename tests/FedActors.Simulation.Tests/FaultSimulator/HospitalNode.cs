@@ -84,7 +84,7 @@ internal sealed class HospitalNode : Node
     /// </summary>
     public void ChangePolicy(bool isFaulty)
     {
-        var fault = new Fault(FaultNumber.UnknownKey, "A test.", "", "");
+        var fault = new Fault(InputFaults.UnknownKey, "A test.", "", "");
         World.Time.Note($"{this} has a {(isFaulty ? "faulty" : "sound")} policy");
         _site = _site.With(_site.Privacy! with { PolicyFault = isFaulty ? fault : null });
     }

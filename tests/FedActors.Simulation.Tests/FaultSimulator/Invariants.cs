@@ -106,8 +106,7 @@ internal sealed class Invariants(FaultSimulator world)
                 break;
             case FederationEvent.AttemptFailed failed:
                 Failures.Add(failed);
-                Require(failed.Number is not (FaultNumber.SecaggLedgerBehind or FaultNumber.JobFailed
-                    or FaultNumber.BlobDamaged), $"{failed.Id} failed for a false reason: {failed.Reason}");
+                Require(!failed.Number.IsAnyOf(SumFaults.SecaggLedgerBehind, JobFaults.JobFailed, FileFaults.BlobDamaged), $"{failed.Id} failed for a false reason: {failed.Reason}");
                 CheckDropouts(failed.Dropped);
                 break;
             case FederationEvent.ResultSigned { Evidence: var evidence }:
@@ -299,7 +298,7 @@ internal sealed class Invariants(FaultSimulator world)
         foreach (var dropout in dropped)
         {
             var isAccused = dropout.Reason is DropReason.Malformed or DropReason.Failed or DropReason.Ahead
-                || dropout.Number == FaultNumber.LedgerRollback
+                || dropout.Number == PrivacyFaults.LedgerRollback
                 || dropout.Detail.Contains(nameof(AbortCode.LedgerBehind), StringComparison.Ordinal);
             Require(!isAccused, $"An honest hospital is accused: {dropout}");
         }
@@ -344,21 +343,21 @@ internal sealed class Invariants(FaultSimulator world)
         var decisions = world.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events);
         return ended.Number switch
         {
-            FaultNumber.RoundsAbovePolicy => plan.ShortName == Scenario.Refused,
-            FaultNumber.BudgetExhausted =>
+            HospitalFaults.RoundsAbovePolicy => plan.ShortName == Scenario.Refused,
+            PrivacyFaults.BudgetExhausted =>
                 ledgers.Any(ledger => ledger.Spent.Epsilon + plan.Privacy.Epsilon > world.Scenario.Budget.Epsilon),
-            FaultNumber.GrantExhausted =>
+            PrivacyFaults.GrantExhausted =>
                 ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == plan.Name && grant.Left == 0)),
-            FaultNumber.ApprovalRefused => decisions.OfType<StudyEvent.StudyRefused>().Any(e => e.Study == plan.Study),
-            FaultNumber.JobRunsOnce => world.Hospitals.Values.Any(hospital => hospital.Officer.Events
+            StudyFaults.ApprovalRefused => decisions.OfType<StudyEvent.StudyRefused>().Any(e => e.Study == plan.Study),
+            StudyFaults.JobRunsOnce => world.Hospitals.Values.Any(hospital => hospital.Officer.Events
                 .OfType<StudyEvent.StudyApproved>().Where(e => e.Study == plan.Study).DistinctBy(e => e.Snapshot)
                     .Count() > 1),
-            FaultNumber.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
-            FaultNumber.TooFewHospitals or FaultNumber.HospitalRequired or FaultNumber.SecaggTooFew
-                or FaultNumber.SecaggNotEnoughSignatures or FaultNumber.SecaggLedgerConflict
-                or FaultNumber.SecaggModelChainBroken or FaultNumber.LedgerUnavailable
-                or FaultNumber.PolicyUnusable or FaultNumber.StudyBookUnusable or FaultNumber.SignerUnknown
-                or FaultNumber.ApprovalPending => world.HasHadFaults,
+            JobFaults.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
+            HubFaults.TooFewHospitals or HubFaults.HospitalRequired or SumFaults.SecaggTooFew
+                or SumFaults.SecaggNotEnoughSignatures or SumFaults.SecaggLedgerConflict
+                or SumFaults.SecaggModelChainBroken or StudyFaults.LedgerUnavailable
+                or HospitalFaults.PolicyUnusable or HospitalFaults.StudyBookUnusable or JobFaults.SignerUnknown
+                or JobFaults.ApprovalPending => world.HasHadFaults,
             _ => false,
         };
     }

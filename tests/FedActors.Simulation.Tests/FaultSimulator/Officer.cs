@@ -19,7 +19,7 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
     {
         var isOfNode = @event is StudyEvent.StudyReceived or StudyEvent.JobReceived or StudyEvent.JobBegun;
         if (isOfNode && world.Strikes(world.Faults.WriteFailure))
-            throw new FaultException(new Fault(FaultNumber.StudyBookUnusable, "The disk is full.", "", ""));
+            throw new FaultException(new Fault(HospitalFaults.StudyBookUnusable, "The disk is full.", "", ""));
         world.Time.Note($"the book of {hospital} gets {@event.GetType().Name}");
         base.Add(@event);
         if (@event is StudyEvent.StudyReceived { Study.Plan.Name: var study })

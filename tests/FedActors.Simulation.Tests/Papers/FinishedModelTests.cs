@@ -46,7 +46,7 @@ public sealed class FinishedModelTests : IDisposable
         var tested = await ValidateAsync();
 
         Assert.That(tested.Patients!.Used, Is.EqualTo(fitted.Patients!.Used));
-        Assert.That(tested.Warnings.Single().Code, Is.EqualTo(FaultNumber.RowsLeftOut.Code()));
+        Assert.That(tested.Warnings.Single().Code, Is.EqualTo(AnalysisFaults.RowsLeftOut.Code()));
     }
 
     [TestCase("model { kind = mlp, numbers = float32 }, target = sick, training.rounds = 3")]
@@ -107,7 +107,7 @@ public sealed class FinishedModelTests : IDisposable
         var refusal = Assert.ThrowsAsync<FaultException>(
             () => ValidateWithAsync($"{Dictionary}\ndictionary {{ {change} }}"))!;
 
-        Assert.That(refusal.Faults[0].Number, Is.EqualTo(FaultNumber.DeclarationDiffers));
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(JobFaults.DeclarationDiffers));
         Assert.That(refusal.Message, Does.Contain(column));
     }
 

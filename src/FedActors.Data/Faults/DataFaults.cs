@@ -1,0 +1,117 @@
+namespace FedActors.Data.Faults;
+
+/// <summary>The faults that Data finds.</summary>
+public static class DataFaults
+{
+    /// <summary>The job's target or inputs name a column that the query does not return.</summary>
+    /// <remedy>Correct the name in the job, or return the column from the query.</remedy>
+    public static readonly FaultNumber UnknownColumn = new(2003, ExitCode.BadInput);
+
+    /// <summary>The job does not include its data, and <c>--data</c> does not name a folder that contains the
+    /// file.</summary>
+    /// <remedy>Get the file from the source in the message. Then name its folder with <c>--data DIR</c>.</remedy>
+    public static readonly FaultNumber DataNotGiven = new(2010, ExitCode.BadInput);
+
+    /// <summary>The SHA-256 of a data file differs from the one in the job file.</summary>
+    /// <remedy>Get the right file. If you want to use this file, write its SHA-256 under <c>job.data.sha256</c>, or
+    /// remove the key.</remedy>
+    public static readonly FaultNumber ChecksumDiffers = new(2011, ExitCode.BadInput);
+
+    /// <summary>The hospital has a privacy ledger, but one patient can change the row of another in its query. Epsilon
+    /// limits the effect of one patient on a sum, so the ledger would charge too little. New jobs cannot use the
+    /// dataset.</summary>
+    /// <remedy>Let each row depend on one patient. Window functions, <c>LIMIT</c>, samples, subqueries inside
+    /// expressions, and aggregates over several patients are refused. Aggregates with <c>GROUP BY patient</c> are
+    /// allowed. [data.md](data.md#at-a-hospital) shows other ways to write such queries. If the message names a column,
+    /// a few of its values decide how the others are read. Then give its type, as the message shows.</remedy>
+    public static readonly FaultNumber PatientsDependOnOthers = new(2040, ExitCode.BadInput);
+
+    /// <summary>The database refused the query. The message is the database's own. It can quote a patient's row, so a
+    /// node writes only the harmless part to its log. <c>fedactors doctor</c> shows the whole message on the hospital's
+    /// screen. Or a CSV file has a form that the query does not declare. The message then names the file and the
+    /// [option of <c>read_csv</c>](data.md#common-repairs). Only ISO dates, such as 2024-12-31, need no
+    /// <c>dateformat</c> or <c>timestampformat</c>.</summary>
+    /// <remedy>Follow the advice in the message. <c>fedactors data describe FILE</c> shows the columns of a
+    /// file.</remedy>
+    public static readonly FaultNumber QueryFailed = new(2050, ExitCode.BadInput);
+
+    /// <summary>A hospital no longer has the rows that it took when it approved the study. The file is deleted or
+    /// damaged.</summary>
+    /// <remedy>The data officer restores the folder <c>snapshots</c>, or runs <c>fedactors study renew</c>. After a
+    /// renewal with other patients, jobs need new names.</remedy>
+    public static readonly FaultNumber SnapshotLost = new(2074, ExitCode.BadInput);
+
+    /// <summary><c>data describe --write</c> does not know the outcome, or which value is the event. It never
+    /// guesses.</summary>
+    /// <remedy>Give <c>--target COLUMN</c> or <c>--target COLUMN=VALUE</c>. For survival, also give <c>--time
+    /// COLUMN</c>.</remedy>
+    public static readonly FaultNumber OutcomeNotChosen = new(2077, ExitCode.BadInput);
+
+    /// <summary>Another process is using the same results folder.</summary>
+    /// <remedy>Wait until it ends, stop it, or choose another folder with <c>--out</c>.</remedy>
+    public static readonly FaultNumber OutputInUse = new(3002, ExitCode.Failed);
+
+    /// <summary>The job names another version of the training program than the hospital has installed. The program did
+    /// not run.</summary>
+    /// <remedy>At the hospital: review the job's version of the files, install it, and add its SHA-256 to <c>sha256 =
+    /// [...]</c> in the node file. The node needs no restart ([trainers.md](trainers.md#a-new-version-of-the-script)).
+    /// Then submit the job again. Or submit a job with the hospital's version.</remedy>
+    public static readonly FaultNumber TrainerChanged = new(4051, ExitCode.BadInput);
+
+    /// <summary>The hospital's training program ended before it had a result. A second program had the same task and
+    /// also failed. The hospital stays in the round with an update of zeros. Only the hospital's log shows this
+    /// error.</summary>
+    /// <remedy>Read the program's output in the file that the message names. The script's own error is at its
+    /// end.</remedy>
+    public static readonly FaultNumber TrainerFailed = new(4052, ExitCode.Failed);
+
+    /// <summary>The hospital's training program reported no new step for the time that its setting <c>patience</c>
+    /// allows. If the script does not report steps, it used almost no processor time. The node ended the
+    /// program.</summary>
+    /// <remedy>Read the program's output. If the program only needs longer for a step, raise <c>patience</c>.</remedy>
+    public static readonly FaultNumber TrainerHangs = new(4053, ExitCode.Failed);
+
+    /// <summary>The hospital's training program returned weights with other names or shapes than the job's model,
+    /// infinite weights, or predictions or metrics that do not fit the job. The node ignored them. A simulation says
+    /// what does not fit.</summary>
+    /// <remedy>See [trainers.md](trainers.md#how-good-is-the-model) for predictions and metrics. Check that the script
+    /// sends all weights of the model that it received. If weights are infinite, lower the script's learning
+    /// rate.</remedy>
+    public static readonly FaultNumber TrainerResultUnfit = new(4054, ExitCode.Failed);
+
+    /// <summary>The node cannot write to the folder in which it meets the training program, or cannot read from
+    /// it.</summary>
+    /// <remedy>Check the space on the disk, and that the node's user may write to the folder.</remedy>
+    public static readonly FaultNumber TrainerFolderUnusable = new(4055, ExitCode.Failed);
+
+    /// <summary>The hospital has the job's version of the training program, but its node file does not list this
+    /// version. The program did not run.</summary>
+    /// <remedy>At the hospital: review the files, and add their SHA-256 to <c>sha256 = [...]</c> in the node file. The
+    /// node needs no restart. Then submit the job again.</remedy>
+    public static readonly FaultNumber TrainerNotApproved = new(4056, ExitCode.BadInput);
+
+    /// <summary>The training program used more memory, or more processes and threads, than the hospital allows. The
+    /// node ended it. If a second program fails too, the hospital stays in the round with an update of zeros. Only the
+    /// hospital's log shows this error.</summary>
+    /// <remedy>Let the script use smaller batches or fewer workers. Or raise <c>memory</c> or <c>processes</c> in the
+    /// trainer's settings ([trainers.md](trainers.md#limits)). The new limit holds from the next job.</remedy>
+    public static readonly FaultNumber TrainerOverLimit = new(4057, ExitCode.Failed);
+
+    /// <summary>The training program's predictions or metrics may not belong to the job's model, so the node ignored
+    /// them. Either the program changed the weights in a task that only tests, or two tests of the same weights gave
+    /// different results. A simulation ends. At a hospital, only the log shows this error, and the result lacks this
+    /// hospital's test patients.</summary>
+    /// <remedy>If <c>task.round</c> is 0, let the script load <c>task.weights</c>, call <c>model.eval()</c>, test, and
+    /// send the weights back. It must not train, fit anything or draw random numbers in such a task. See
+    /// [trainers.md](trainers.md#how-good-is-the-model).</remedy>
+    public static readonly FaultNumber TrainerTestsAnotherModel = new(4058, ExitCode.Failed);
+
+    /// <summary>The file in <c>node.hospital.opted-out</c> cannot be read, or it lists patients and the dataset has no
+    /// column <c>patient</c>. Or an id in the list differs from a patient's id only in leading zeros, case, spaces or
+    /// punctuation, as after a spreadsheet. No snapshot is taken, because it could hold a patient who has opted
+    /// out.</summary>
+    /// <remedy>Write one id on each line, and let the query return the column <c>patient</c>. Spell each id exactly as
+    /// that column does. If the column has two spellings of one patient, list both. If the similar id belongs to
+    /// another patient, give that patient a clearly different id in the query.</remedy>
+    public static readonly FaultNumber OptOutsUnusable = new(8115, ExitCode.BadInput);
+}

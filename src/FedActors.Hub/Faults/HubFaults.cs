@@ -1,0 +1,100 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Hub.Faults;
+
+/// <summary>The faults that Hub finds.</summary>
+public static class HubFaults
+{
+    /// <summary><c>fedactors audit verify</c> found a changed event in a job's journal, an event that does not follow
+    /// from the earlier ones, or a journal without the link that was noted earlier.</summary>
+    /// <remedy>Keep the database unchanged for the investigation. Compare it with a backup, and restore the last good
+    /// backup.</remedy>
+    public static readonly FaultNumber JournalAltered = new(3008, ExitCode.VerificationFailed);
+
+    /// <summary>In every attempt at a round, fewer hospitals or patients were left than the job requires. The message
+    /// names the hospitals that dropped out and the reasons. The hub also shows this number for a job that is waiting
+    /// for hospitals. Waiting does not count as an attempt.</summary>
+    /// <remedy>Fix the problem at the hospitals in the message. If the job has failed, submit the same job file again.
+    /// Lower <c>job.cohort.minimum</c> or raise <c>job.cohort.deadline</c> only if all hospitals in the job
+    /// agree.</remedy>
+    public static readonly FaultNumber TooFewHospitals = new(4001, ExitCode.Failed);
+
+    /// <summary>A hospital in <c>job.cohort.require</c> was missing in every attempt at a round.</summary>
+    /// <remedy>Fix the problem at that hospital. If all hospitals agree, you can remove it from the list.</remedy>
+    public static readonly FaultNumber HospitalRequired = new(4002, ExitCode.Failed);
+
+    /// <summary>The hospitals have taken part in later rounds than the hub's journal contains, because the hub's
+    /// database was restored from an older backup. Hospitals do not train again for a committed round: the difference
+    /// between two sums over the same patients could reveal one hospital's update.</summary>
+    /// <remedy>Submit the job under another name, and set <c>job.start-from</c> to the old name. The new job starts
+    /// from the newest model in the backup. If the backup has no round of the job, only change the name. The privacy
+    /// budget of the lost rounds stays spent.</remedy>
+    public static readonly FaultNumber HubBehind = new(4009, ExitCode.Failed);
+
+    /// <summary>Hospitals joined or left the federation during a round, and the round could not continue. Or the hub
+    /// restarted in the first round of an exact job, and a hospital was suspended or resumed meanwhile. This attempt
+    /// does not count towards <c>job.cohort.attempts</c>.</summary>
+    /// <remedy>Nothing. The round starts again by itself.</remedy>
+    public static readonly FaultNumber MembersChanged = new(4021, ExitCode.Failed);
+
+    /// <summary>A warning in an export. The model comes from a job that is not done, or started from such a
+    /// model.</summary>
+    /// <remedy>Export again when the job is done. Only then does the result have counts, intervals and
+    /// metrics.</remedy>
+    public static readonly FaultNumber JobNotDone = new(4085, ExitCode.NotReady);
+
+    /// <summary>The management endpoint received an unknown command, a missing, unknown or malformed argument, or a
+    /// request from a web page.</summary>
+    /// <remedy>Use the same version of <c>fedactors</c> as the hub. Over HTTP, use GET to read and POST to
+    /// change.</remedy>
+    public static readonly FaultNumber CommandNotUnderstood = new(7092, ExitCode.BadInput);
+
+    /// <summary>The hub already has a job with this name but with different settings. Each job needs its own name,
+    /// because its name identifies its journal.</summary>
+    /// <remedy>Give the changed job another name. You can submit the same file again: this continues a failed or
+    /// aborted job, and changes nothing otherwise.</remedy>
+    public static readonly FaultNumber JobNameTaken = new(7094, ExitCode.BadInput);
+
+    /// <summary>The job has already finished or failed, so it cannot be aborted.</summary>
+    /// <remedy>Nothing. Its committed rounds are kept.</remedy>
+    public static readonly FaultNumber JobIsOver = new(7095, ExitCode.BadInput);
+
+    /// <summary>The job has not reached this round yet.</summary>
+    /// <remedy>Choose a committed round, or the next one.</remedy>
+    public static readonly FaultNumber RoundUnknown = new(7096, ExitCode.BadInput);
+
+    /// <summary>An operator aborted or paused the job. Its open round ended without a sum. Committed rounds are
+    /// kept.</summary>
+    /// <remedy>To continue an aborted job, submit the same file again. To continue a paused job, run <c>job
+    /// resume</c>.</remedy>
+    public static readonly FaultNumber JobAborted = new(7097, ExitCode.Failed);
+
+    /// <summary>The command was sent to a node that is not the leader of the hub. Only the leader accepts commands for
+    /// jobs and hospitals. Nothing was changed. The exit code is 3.</summary>
+    /// <remedy>Send the command to the node that the message names. <c>fedactors cluster show</c> works at every node.
+    /// If it shows no leader, most of the hub's nodes are away or a new leader is taking over.</remedy>
+    public static readonly FaultNumber NodeNotLeading = new(7102, ExitCode.NotReady);
+
+    /// <summary>The job has not committed a round yet, so it has no model or no journal. Or its stored model does not
+    /// match this federation any more.</summary>
+    /// <remedy>Wait until a round is committed (<c>fedactors rounds watch</c>), then try again.</remedy>
+    public static readonly FaultNumber NothingCommitted = new(7161, ExitCode.NotReady);
+
+    /// <summary>The caller's role may not run this command. The hub's own machine has the role operator. The hub
+    /// journals the refusal. The exit code is 2.</summary>
+    /// <remedy>Name the identity folder of a person with the right role, with <c>--identity</c> or
+    /// <c>FEDACTORS_IDENTITY</c>.</remedy>
+    public static readonly FaultNumber RoleRefused = new(7206, ExitCode.Refused);
+
+    /// <summary>The person has reached one of the hub's [quotas](operations.md#quotas). The hub has not stored the
+    /// request.</summary>
+    /// <remedy>End jobs that you no longer need with <c>job abort</c>, or wait. If you did not send these requests, ask
+    /// the office to revoke your key.</remedy>
+    public static readonly FaultNumber QuotaReached = new(8125, ExitCode.Refused);
+
+    /// <summary>The hub takes start weights only for a submitted job that waits for them. They must have the size and
+    /// the SHA-256 that the job names.</summary>
+    /// <remedy>Send the job again with <c>fedactors job run</c>. It submits the job, and then uploads the
+    /// weights.</remedy>
+    public static readonly FaultNumber WeightsNotAwaited = new(8129, ExitCode.BadInput);
+}

@@ -1,0 +1,132 @@
+namespace FedActors.Node.Faults;
+
+/// <summary>The faults that Node finds.</summary>
+public static class NodeFaults
+{
+    /// <summary><c>fedactors config validate</c> read a file that has no <c>node</c>, <c>job</c> or <c>policy</c>
+    /// section.</summary>
+    /// <remedy>Check the path. The folder <c>hocon/</c> contains example files.</remedy>
+    public static readonly FaultNumber ConfigOfNoKind = new(1060, ExitCode.BadInput);
+
+    /// <summary>The node file lists exactly two nodes that may lead the hub, or lists none although <c>self</c> has an
+    /// address. With two nodes, the hub stops when either of them fails, because the other one has no majority. Two
+    /// nodes therefore stop more often than one.</summary>
+    /// <remedy>List one node, or three or more. If the hub has one node and no other node joins it, remove the
+    /// <c>cluster</c> section.</remedy>
+    public static readonly FaultNumber HubOfTwoNodes = new(1081, ExitCode.BadInput);
+
+    /// <summary>The hub has several nodes, but its journal is set to be a file on one of them.</summary>
+    /// <remedy>Configure the same PostgreSQL database on all nodes of the hub.</remedy>
+    public static readonly FaultNumber HubNeedsServer = new(1082, ExitCode.BadInput);
+
+    /// <summary><c>self</c> is missing, or its address is not in the list <c>nodes</c>.</summary>
+    /// <remedy>Set <c>self</c> to this node's address, written as in <c>nodes</c>.</remedy>
+    public static readonly FaultNumber NodeNotOfHub = new(1083, ExitCode.BadInput);
+
+    /// <summary>The node file uses one port for two purposes. A hub needs separate ports for hospitals, for operators
+    /// and for its other nodes. By default, the operators' port is the hospitals' port plus 1.</summary>
+    /// <remedy>Write another port at the key that the message names. The files in <c>hocon/</c> use 7071 to
+    /// 7074.</remedy>
+    public static readonly FaultNumber PortTakenTwice = new(1084, ExitCode.BadInput);
+
+    /// <summary>A hospital's file names a privacy policy without a ledger, or a ledger without a policy. The node needs
+    /// both: the policy sets the limits, and the ledger counts what is spent.</summary>
+    /// <remedy>Name both files, or neither. Without them, the hospital declines every job with noise.</remedy>
+    public static readonly FaultNumber PolicyWithoutLedger = new(1087, ExitCode.BadInput);
+
+    /// <summary>The node file named on the command line does not exist.</summary>
+    /// <remedy>Check the path. <c>hocon/coordinator.conf</c> and <c>hocon/hospital.conf</c> are example files.</remedy>
+    public static readonly FaultNumber NodeFileMissing = new(7010, ExitCode.BadInput);
+
+    /// <summary>The node file is not valid HOCON, or the current user may not read it.</summary>
+    /// <remedy>Check the line that the message names. Inside a list, put each section on its own lines.</remedy>
+    public static readonly FaultNumber NodeFileUnreadable = new(7011, ExitCode.BadInput);
+
+    /// <summary>The node cannot listen on its port. Another program uses the port, or the address does not belong to
+    /// this machine.</summary>
+    /// <remedy>Stop the other program, or set <c>node.hub.listen</c> to an address of this machine. If the message is
+    /// about the management endpoint, set another port in <c>node.hub.management.port</c> or
+    /// <c>node.hospital.management.port</c>.</remedy>
+    public static readonly FaultNumber PortInUse = new(7023, ExitCode.Failed);
+
+    /// <summary><c>fedactors</c> cannot reach the hub's management endpoint. The hub is not running, the endpoint is
+    /// turned off, or another program uses the port. If the hub is frozen, the command reports this error after 30
+    /// seconds. The exit code is 5.</summary>
+    /// <remedy>Name your identity folder with <c>--identity</c>, and check the network and <c>HTTPS_PROXY</c>. Or run
+    /// the command on the hub's machine. The hub's log shows the port. Give the address with <c>--node</c> or in the
+    /// environment variable <c>FEDACTORS_NODE</c>.</remedy>
+    public static readonly FaultNumber EndpointUnreachable = new(7090, ExitCode.CannotConnect);
+
+    /// <summary>The node file makes the management endpoint available to other machines. The endpoint has no login, so
+    /// any caller could control the hub. The node does not start.</summary>
+    /// <remedy>Write <c>127.0.0.1</c>. To connect from another machine, use <c>ssh -L</c>.</remedy>
+    public static readonly FaultNumber EndpointNotProtected = new(7091, ExitCode.BadInput);
+
+    /// <summary>The node stopped by itself because it could not continue. A hub's node was removed by the other nodes
+    /// or was replaced while it was suspended, or a member lost its hub. A hospital in the cluster also stops a minute
+    /// after each start if the hub refuses it, for example because its certificate is revoked or belongs to another
+    /// federation.</summary>
+    /// <remedy>Start the node again. systemd does this automatically. If the node stops again at once, read the
+    /// warnings above this one. At a hospital, run <c>fedactors doctor --config node.conf</c>, which calls the hub. The
+    /// hub's log then gives the reason.</remedy>
+    public static readonly FaultNumber NodeEnded = new(7103, ExitCode.Failed);
+
+    /// <summary>A node that cannot lead the hub needs its own address in <c>self</c>: a hospital that is a member, or
+    /// an aggregator. The address is missing, or it belongs to a node that can lead.</summary>
+    /// <remedy>Set <c>self</c> to the <c>host:port</c> at which other nodes reach this node. List only nodes that may
+    /// lead in <c>nodes</c>.</remedy>
+    public static readonly FaultNumber NodeOfItsOwn = new(7160, ExitCode.BadInput);
+
+    /// <summary><c>doctor</c> found that the node file has changed since the node started. The node reads only
+    /// <c>datasets</c>, <c>opted-out</c>, its policy and its members file again.</summary>
+    /// <remedy>Restart the node.</remedy>
+    public static readonly FaultNumber RestartNeeded = new(8117, ExitCode.BadInput);
+
+    /// <summary>A console cannot listen, or cannot read its certificate or its secret. Or <c>fedactors console
+    /// --config</c> found no running node with a console. A node works without its console.</summary>
+    /// <remedy>Start the node. Check <c>node.hospital.console</c>, and read the node's log. Run the command as the user
+    /// that runs the node.</remedy>
+    public static readonly FaultNumber ConsoleUnavailable = new(8300, ExitCode.Failed);
+
+    /// <summary>The link was used already or is older than 15 minutes, the session has ended, or your provider does not
+    /// put you into the configured group.</summary>
+    /// <remedy>Get a new link with <c>fedactors console</c>. On the intranet, log in again, or ask the node's operator
+    /// about <c>node.hospital.console.intranet.group</c>.</remedy>
+    public static readonly FaultNumber LoginNeeded = new(8301, ExitCode.Refused);
+
+    /// <summary>A form did not come from this session's page. The page may be from an earlier login, or another site
+    /// may have sent the form. Nothing was changed.</summary>
+    /// <remedy>Load the page again, and repeat your decision.</remedy>
+    public static readonly FaultNumber FormNotGenuine = new(8302, ExitCode.Refused);
+
+    /// <summary>The address in <c>node.webhook</c> did not accept a message, or the node cannot read what waits. The
+    /// node tries again each minute.</summary>
+    /// <remedy>Check the address, the proxy in <c>HTTPS_PROXY</c>, and the receiver. Until then, nobody hears of
+    /// waiting studies or stuck jobs.</remedy>
+    public static readonly FaultNumber WebhookFailed = new(8303, ExitCode.Failed);
+
+    /// <summary>The console has no page at this address.</summary>
+    /// <remedy>Begin at the link that <c>fedactors console</c> prints.</remedy>
+    public static readonly FaultNumber PageUnknown = new(8304, ExitCode.BadInput);
+
+    /// <summary><c>fedactors backup</c> wrote no file. The file exists, a folder cannot be written, or <c>pg_dump</c>
+    /// is missing or has failed.</summary>
+    /// <remedy>Run the command as the node's user. <c>pg_dump</c> must be at least as new as the server. See
+    /// [backup.md](backup.md).</remedy>
+    public static readonly FaultNumber BackupFailed = new(8400, ExitCode.Failed);
+
+    /// <summary>The backup is missing, damaged or cut off, or the passphrase is wrong. Nothing was changed.</summary>
+    /// <remedy>Check the passphrase. Then try another copy of the file, or an earlier backup.</remedy>
+    public static readonly FaultNumber BackupUnreadable = new(8401, ExitCode.VerificationFailed);
+
+    /// <summary>The node is running, has state or a contradicting ledger already, or is another member than that of the
+    /// backup. Nothing was replaced.</summary>
+    /// <remedy>Stop the node. <c>--replace</c> moves its state aside. <c>--keep-database</c> keeps a PostgreSQL
+    /// database that has survived.</remedy>
+    public static readonly FaultNumber RestoreRefused = new(8402, ExitCode.BadInput);
+
+    /// <summary>A restore was interrupted, or could not write a file or the database. Nothing was deleted. The node
+    /// does not start.</summary>
+    /// <remedy>Remove the cause, and repeat the command.</remedy>
+    public static readonly FaultNumber RestoreFailed = new(8403, ExitCode.Failed);
+}

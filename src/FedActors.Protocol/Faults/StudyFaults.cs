@@ -1,0 +1,42 @@
+namespace FedActors.Protocol.Faults;
+
+/// <summary>Refusals of studies and jobs, and faults of signed results.</summary>
+public static class StudyFaults
+{
+    /// <summary>The privacy ledger could not be written. The disk is full, missing or read-only. The hospital did not
+    /// train, because it releases nothing that it cannot record.</summary>
+    /// <remedy>Fix the disk, then start the hospital's node again. No data is lost.</remedy>
+    public static readonly FaultNumber LedgerUnavailable = new(6022, ExitCode.Refused);
+
+    /// <summary>A data officer has refused the study or the job, or the hospital has withdrawn. The message holds the
+    /// officer's reason.</summary>
+    /// <remedy>Talk to the officer. To go on without this hospital, propose a changed study under another
+    /// name.</remedy>
+    public static readonly FaultNumber ApprovalRefused = new(8107, ExitCode.Refused);
+
+    /// <summary>The study's last day is over. Nothing more leaves a hospital for it. Its results can still be
+    /// exported.</summary>
+    /// <remedy>Propose a new study.</remedy>
+    public static readonly FaultNumber StudyEnded = new(8108, ExitCode.Refused);
+
+    /// <summary>A job of this name has begun with another text, another plan or other patients. Two answers under one
+    /// approval could reveal their difference.</summary>
+    /// <remedy>Give the job another name. Without noise, it then needs the officers' decision.</remedy>
+    public static readonly FaultNumber JobRunsOnce = new(8110, ExitCode.Refused);
+
+    /// <summary>A hospital computed another result from the job's sums than the hub did, and has signed that.</summary>
+    /// <remedy>Do not use the result. Check that the hub and the hospital run the same version of FedActors. If they
+    /// do, tell the federation's office: one of the two machines is faulty or dishonest.</remedy>
+    public static readonly FaultNumber ResultDisputed = new(8210, ExitCode.VerificationFailed);
+
+    /// <summary>No hospital confirms this result. A simulation and an unfinished job have no signatures. A hospital
+    /// does not sign if it is away or was restarted when the job ends.</summary>
+    /// <remedy>Export the job when it is done. If no hospital has signed, run the job again under another
+    /// name.</remedy>
+    public static readonly FaultNumber ResultNotSigned = new(8211, ExitCode.VerificationFailed);
+
+    /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs
+    /// to another result.</summary>
+    /// <remedy>Do not use the result. Export it again, and tell the federation's office if the fault stays.</remedy>
+    public static readonly FaultNumber SignatureWrong = new(8213, ExitCode.VerificationFailed);
+}

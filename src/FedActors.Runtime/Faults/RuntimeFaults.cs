@@ -1,0 +1,246 @@
+namespace FedActors.Runtime.Faults;
+
+/// <summary>The faults that Runtime finds.</summary>
+public static class RuntimeFaults
+{
+    /// <summary>The job file is not valid HOCON. A brace, bracket or quote is missing or extra, or a comma is in the
+    /// wrong place.</summary>
+    /// <remedy>Check the line that the message names. Inside a list, put each section on its own lines, without commas
+    /// between sections.</remedy>
+    public static readonly FaultNumber JobFileUnreadable = new(1002, ExitCode.BadInput);
+
+    /// <summary>A configuration file is too large. The limits are 1,048,576 characters, 50,000 keys and list entries,
+    /// and 64 nested sections and lists. Each dot in a key counts as one nested section.</summary>
+    /// <remedy>Split the file or use fewer nested sections. Move long lists of patients into a data file.</remedy>
+    public static readonly FaultNumber ConfigTooLarge = new(1061, ExitCode.BadInput);
+
+    /// <summary>A configuration file refers to another value with <c>${...}</c> or includes another file. FedActors
+    /// does not follow references, because a file that refers to itself could stop a node.</summary>
+    /// <remedy>Write the value itself. If you need the characters <c>${</c>, put them in quotes.</remedy>
+    public static readonly FaultNumber ConfigRefers = new(1062, ExitCode.BadInput);
+
+    /// <summary>The node file turns TLS off for a database on another machine. The journal would cross the network
+    /// unencrypted.</summary>
+    /// <remedy>Turn TLS on at the database server and in the node file. Use <c>off</c> only for a server on the same
+    /// machine.</remedy>
+    public static readonly FaultNumber DatabaseUnencrypted = new(1080, ExitCode.BadInput);
+
+    /// <summary>The address has the wrong form. A key for an address to connect to needs <c>host:port</c>. A key for an
+    /// address to listen on needs the host only.</summary>
+    /// <remedy>Write a host name or an IPv4 address, with or without a port as the message says.</remedy>
+    public static readonly FaultNumber AddressMalformed = new(1085, ExitCode.BadInput);
+
+    /// <summary>An older or a newer version of FedActors wrote the journal of this node or simulation, in another
+    /// format. The node or the simulation does not start, and the journal stays unchanged. Nothing converts a
+    /// journal.</summary>
+    /// <remedy>To continue, export or audit its jobs, use the version that wrote the journal. To use this version: - A
+    /// simulation needs another <c>--out</c>. <c>--fresh</c> deletes the earlier run instead. - A hub needs an empty
+    /// data folder, and on PostgreSQL an empty database. Export its models first, and keep the old journal for audits.
+    /// - A hospital needs the consent of its data officer. With an empty journal, it forgets which hospitals were in
+    /// its last sum without noise, and the ledger heads of other hospitals. Move all files <c>state.db*</c> into an
+    /// archive. Keep the ledger and the holdout key.</remedy>
+    public static readonly FaultNumber JournalOfAnotherVersion = new(3009, ExitCode.BadInput);
+
+    /// <summary>An identity folder, the office's folder or a members file is missing, or this user may not read
+    /// it.</summary>
+    /// <remedy>Name the folder that <c>fedactors join</c> or <c>fedactors office init</c> made. The user that runs a
+    /// node must own its identity folder.</remedy>
+    public static readonly FaultNumber IdentityUnreadable = new(7012, ExitCode.BadInput);
+
+    /// <summary>A members file is damaged, was changed after the office signed it, or belongs to another federation.
+    /// The member keeps its earlier file. The exit code is 6.</summary>
+    /// <remedy>Get the file again from the office, and compare the fingerprint by telephone. If the file came from the
+    /// hub, tell the office.</remedy>
+    public static readonly FaultNumber MembersFileForged = new(7013, ExitCode.VerificationFailed);
+
+    /// <summary>The root of this federation's office has not signed the certificate.</summary>
+    /// <remedy>Join with an invitation from this federation's office.</remedy>
+    public static readonly FaultNumber CertificateUntrusted = new(7014, ExitCode.BadInput);
+
+    /// <summary>The certificate has expired or is not valid yet, according to this machine's clock.</summary>
+    /// <remedy>First check the clock. If the office has already renewed the certificate, run <c>fedactors members
+    /// import</c> with the newest file. Otherwise ask the office for a new invitation, and run <c>fedactors join</c> in
+    /// the same folder. The key stays the same.</remedy>
+    public static readonly FaultNumber CertificateOutOfDate = new(7015, ExitCode.BadInput);
+
+    /// <summary>A server shows a certificate of this federation that is not the hub's.</summary>
+    /// <remedy>Check the hub's address. If it is right, tell the office: this member may be posing as the hub.</remedy>
+    public static readonly FaultNumber CertificateWrongUsage = new(7016, ExitCode.BadInput);
+
+    /// <summary>The office has revoked this key, or has admitted another key for this name. The office never admits the
+    /// old key again.</summary>
+    /// <remedy>Ask the office for the reason. To return, move the identity folder away, and join with a new
+    /// invitation.</remedy>
+    public static readonly FaultNumber CertificateRevoked = new(7017, ExitCode.BadInput);
+
+    /// <summary>The private key file is missing, cannot be read, or does not contain a P-256 key.</summary>
+    /// <remedy>Restore the key from a backup. If it is lost, ask the office for a new invitation, and join
+    /// again.</remedy>
+    public static readonly FaultNumber KeyUnreadable = new(7018, ExitCode.BadInput);
+
+    /// <summary>Other users of this machine can read the private key. The node does not start.</summary>
+    /// <remedy>Run <c>chmod 600</c> on the file. If another user may have read the key, have the certificate
+    /// replaced.</remedy>
+    public static readonly FaultNumber KeyReadableByOthers = new(7019, ExitCode.BadInput);
+
+    /// <summary>The members file does not have this private key under the member's name.</summary>
+    /// <remedy>Restore the key that <c>fedactors join</c> made, or join again with a new invitation.</remedy>
+    public static readonly FaultNumber KeyOfAnother = new(7020, ExitCode.BadInput);
+
+    /// <summary>The identity folder belongs to a member with another role than <c>node.role</c>.</summary>
+    /// <remedy>Use this node's own identity folder, or correct <c>node.role</c>.</remedy>
+    public static readonly FaultNumber IdentityOfAnotherRole = new(7021, ExitCode.BadInput);
+
+    /// <summary><c>fedactors office init</c> found a federation in the folder, or <c>fedactors join</c> found the
+    /// identity of another member.</summary>
+    /// <remedy>Choose another folder.</remedy>
+    public static readonly FaultNumber FolderTaken = new(7024, ExitCode.BadInput);
+
+    /// <summary>The file holds no requests, no request has the given code, or a request lacks a valid signature. The
+    /// office has not admitted this request.</summary>
+    /// <remedy>Give a file from <c>fedactors members pull</c> or <c>fedactors join</c>. A wrong signature means that
+    /// somebody has changed a name or a key: ask the hub's operator.</remedy>
+    public static readonly FaultNumber RequestMalformed = new(7025, ExitCode.VerificationFailed);
+
+    /// <summary>The name belongs to a member with another role, the key belongs to another member, or the federation
+    /// already has a hub.</summary>
+    /// <remedy>Give each member its own name and its own identity folder. To change a person's role, revoke the person
+    /// first.</remedy>
+    public static readonly FaultNumber NameTaken = new(7026, ExitCode.BadInput);
+
+    /// <summary>The office cannot revoke this name, because it is unknown or is the hub's. Or the office cannot write a
+    /// members file, because the hub is not admitted yet.</summary>
+    /// <remedy>Check the name. Admit the hub's request before all others, or together with them.</remedy>
+    public static readonly FaultNumber UnknownMember = new(7027, ExitCode.BadInput);
+
+    /// <summary>The certificate expires within 30 days. This is a warning. A running node repeats it every day, and a
+    /// person sees it with each command. The member has asked for a new certificate by itself.</summary>
+    /// <remedy>The hub's operator runs <c>fedactors members pull</c>, the office runs <c>fedactors office admit</c>,
+    /// and the operator runs <c>fedactors members push</c>. A node in the hub's cluster must then restart.</remedy>
+    public static readonly FaultNumber CertificateExpiresSoon = new(7030, ExitCode.Done);
+
+    /// <summary>A members file is older than one that this member already knows. The member keeps the newer file. A
+    /// node does not start with an older file than it has used before. It keeps that version in the file
+    /// <c>newest-members</c> in its data folder.</summary>
+    /// <remedy>Get the newest file from the office, and run <c>fedactors members import</c>. If the older file came
+    /// from the hub, tell the office.</remedy>
+    public static readonly FaultNumber MembersFileOlder = new(7031, ExitCode.BadInput);
+
+    /// <summary>A hospital has lost its session with the hub five times in quick succession. Usually two nodes run with
+    /// the same key, and each takes the session from the other. A round then gets the update of either node. A node
+    /// that restarts every few seconds, or a very bad connection, has the same effect. Hub and hospital both log this
+    /// warning.</summary>
+    /// <remedy>Stop one of the two nodes. If their patients differ, repeat the jobs that ran meanwhile. If the hospital
+    /// runs only one node, and this node is healthy, the key may be stolen. Then run <c>fedactors hospitals
+    /// suspend</c>, and revoke the key.</remedy>
+    public static readonly FaultNumber KeyUsedTwice = new(7041, ExitCode.BadInput);
+
+    /// <summary>Two nodes use different versions of the protocol, so they begin no session. A hospital keeps trying. If
+    /// the other node is an aggregator, the leading node opens the sums itself.</summary>
+    /// <remedy>Install the same version of FedActors on all nodes.</remedy>
+    public static readonly FaultNumber PeerOfAnotherVersion = new(7042, ExitCode.BadInput);
+
+    /// <summary><c>fedactors doctor</c> found less than 2 GiB of free disk space for the data folder. Below 200 MiB the
+    /// node is not ready. <c>job list</c> and <c>rounds explain</c> also show this number if a job waits because the
+    /// disk of the hub's database is full. So does the path <c>/readyz</c> of the management endpoint.</summary>
+    /// <remedy>Free disk space. A node stops working when it cannot write its journal. Acknowledged data is
+    /// kept.</remedy>
+    public static readonly FaultNumber DiskLow = new(7100, ExitCode.Failed);
+
+    /// <summary><c>fedactors doctor</c> at a hospital could not connect to the hub with TLS and both certificates. It
+    /// is a warning if the hub did not answer or if the running node has not heard from the hub for a minute. It is a
+    /// failure if the hub or the hospital rejected the other's certificate, if the hub's name has no address, or if a
+    /// proxy forbids the connection. The path <c>/readyz</c> of a hospital shows this number if the node has not heard
+    /// from the hub for a minute.</summary>
+    /// <remedy>Check that the hub is running and that the firewall allows connections from this machine. The hospital
+    /// keeps trying. If a certificate was rejected, check that the hub has the newest members file. The hub's log gives
+    /// the reason.</remedy>
+    public static readonly FaultNumber HubUnreachable = new(7101, ExitCode.CannotConnect);
+
+    /// <summary>The database server refused the login. The password is wrong or missing, the user does not exist, or
+    /// <c>pg_hba.conf</c> has no entry for the user.</summary>
+    /// <remedy>Write the user's password in <c>password-file</c>, and allow the user to connect from this machine in
+    /// <c>pg_hba.conf</c>.</remedy>
+    public static readonly FaultNumber DatabaseLoginRefused = new(7131, ExitCode.CannotConnect);
+
+    /// <summary>The server has no database with this name. A node creates its tables, but not its database.</summary>
+    /// <remedy>Create the database with the node's user as its owner, or correct the name.</remedy>
+    public static readonly FaultNumber DatabaseMissing = new(7132, ExitCode.CannotConnect);
+
+    /// <summary>The database user can log in but may not create or write tables.</summary>
+    /// <remedy>Make the user the owner of the database.</remedy>
+    public static readonly FaultNumber DatabaseRightsMissing = new(7133, ExitCode.BadInput);
+
+    /// <summary>The database server does not wait until data is written to its disk. A power failure could delete
+    /// acknowledged data, including rounds that hospitals were already told about.</summary>
+    /// <remedy>Turn on <c>fsync</c> and <c>full_page_writes</c> in <c>postgresql.conf</c>. Each node sets
+    /// <c>synchronous_commit</c> itself.</remedy>
+    public static readonly FaultNumber DatabaseNotDurable = new(7134, ExitCode.BadInput);
+
+    /// <summary>The node requires TLS, but the database server does not offer it, or its certificate is not trusted or
+    /// has another host name.</summary>
+    /// <remedy>Set <c>root-certificate</c> to the root of the server's certificate, and <c>host</c> to the name in the
+    /// certificate.</remedy>
+    public static readonly FaultNumber DatabaseTlsFailed = new(7135, ExitCode.CannotConnect);
+
+    /// <summary>The password file is missing or empty, or other users of this machine can read it.</summary>
+    /// <remedy>Write the password in the first line of the file, and allow only its owner to read the file. If other
+    /// users could read it, change the password.</remedy>
+    public static readonly FaultNumber PasswordUnreadable = new(7136, ExitCode.BadInput);
+
+    /// <summary>The database refused a command for another reason. For example, it is read-only, its disk is full, or
+    /// it has too many connections.</summary>
+    /// <remedy>Check the database server's log. The node needs a database that it can write to.</remedy>
+    public static readonly FaultNumber DatabaseFailed = new(7137, ExitCode.CannotConnect);
+
+    /// <summary>The proxy between the hospital and the hub demands a login, or refuses the user and password that it
+    /// got.</summary>
+    /// <remedy>Set <c>node.hospital.proxy.user</c> and <c>node.hospital.proxy.password-file</c>, and restart the node.
+    /// They win over a login in <c>HTTPS_PROXY</c>. The node waits about 30 seconds before its next try, and later up
+    /// to 15 minutes, because wrong logins can lock the account.</remedy>
+    public static readonly FaultNumber ProxyLoginNeeded = new(7170, ExitCode.CannotConnect);
+
+    /// <summary>The members file has expired. A hospital with such a file takes no message from the hub, so it releases
+    /// nothing. A hub with such a file accepts from people only the <c>members</c> commands. <c>/readyz</c> and
+    /// <c>doctor</c> fail.</summary>
+    /// <remedy>The office runs <c>fedactors office admit</c> without a request, and the hub's operator runs
+    /// <c>fedactors members push</c>. Hospitals then continue by themselves. If the hub withholds the file, get it from
+    /// the office and run <c>fedactors members import</c>.</remedy>
+    public static readonly FaultNumber MembersFileExpired = new(7200, ExitCode.BadInput);
+
+    /// <summary>The members file expires within 30 days. This is a warning. A running node repeats it every day, and a
+    /// person sees it with each command.</summary>
+    /// <remedy>The office runs <c>fedactors office admit</c>, with or without requests. The hub's operator runs
+    /// <c>fedactors members push</c>.</remedy>
+    public static readonly FaultNumber MembersFileExpiresSoon = new(7201, ExitCode.Done);
+
+    /// <summary>The member has asked to join, but has not seen a members file that admits it. A node waits, and starts
+    /// by itself after the admission. A person's command ends with exit code 3.</summary>
+    /// <remedy>Ask the hub's operator to pull the requests, and the office to admit them. The hub gets its first file
+    /// with <c>fedactors members import</c>.</remedy>
+    public static readonly FaultNumber NotAdmitted = new(7202, ExitCode.NotReady);
+
+    /// <summary>The file is no invitation, or the invitation has expired. Or the office has no such open invitation: a
+    /// newer invitation or a revocation has cancelled it, or it is forged.</summary>
+    /// <remedy>Ask the office for a new invitation. If the office never invited this name, ask the hub's operator where
+    /// the request comes from.</remedy>
+    public static readonly FaultNumber InvitationUnusable = new(7203, ExitCode.BadInput);
+
+    /// <summary>Two different keys have used one invitation. Either the member joined in two folders, or somebody has
+    /// stolen the invitation. If both requests are still waiting, the office admits neither.</summary>
+    /// <remedy>Compare the codes by telephone. Admit the member's request with <c>fedactors office admit --code
+    /// CODE</c>. If the wrong key is already admitted, revoke it and invite the member again.</remedy>
+    public static readonly FaultNumber InvitationUsedTwice = new(7204, ExitCode.Refused);
+
+    /// <summary>The office's key is encrypted, and the passphrase is missing or wrong. Or a new passphrase is empty, or
+    /// was repeated wrongly.</summary>
+    /// <remedy>Type it at a terminal. A script sets <c>FEDACTORS_PASSPHRASE</c>, or names a file in
+    /// <c>FEDACTORS_PASSPHRASE_FILE</c>. Nobody can recover a lost passphrase.</remedy>
+    public static readonly FaultNumber PassphraseWrong = new(7205, ExitCode.BadInput);
+
+    /// <summary>A member has accepted a newer members file, but cannot write it into its identity folder. The file
+    /// counts until the program ends.</summary>
+    /// <remedy>Let the user that runs the node write the identity folder, and free some disk space. Then run
+    /// <c>fedactors members import</c>.</remedy>
+    public static readonly FaultNumber MembersFileNotStored = new(7207, ExitCode.Failed);
+}
