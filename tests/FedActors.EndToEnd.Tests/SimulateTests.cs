@@ -374,10 +374,10 @@ public sealed class SimulateTests
     public void A_run_reports_a_full_disk_and_resumes_once_there_is_room()
     {
         string[] command = ["simulate", Job, "--rounds", "40", "--out", Out()];
-        // Files may grow to 1,500 KiB, which is enough for only some rounds. The runtime's own memory-mapped files are
-        // turned off so that they do not hit the limit.
+        // Files may grow to 3,800 KiB, which is enough for only some rounds. SQLite would reuse its log from 4,000 KiB
+        // on. The runtime's own memory-mapped files are turned off so that they do not hit the limit.
         var limited =
-            "trap '' XFSZ; ulimit -f 1500; export DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0; exec "
+            "trap '' XFSZ; ulimit -f 3800; export DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0; exec "
                 + $"dotnet '{Path.Combine(AppContext.BaseDirectory, "fedactors.dll")}' {string.Join(' ', command)}";
 
         using (var starved = new Fedactors.RunningProcess("/bin/bash", ["-c", limited]))
@@ -385,12 +385,12 @@ public sealed class SimulateTests
             var (exit, _, error) = starved.Wait();
             Assert.That(exit, Is.EqualTo(1), error);
             Assert.That(error, Does.Contain("FA-3004"));
-            Assert.That(error, Does.Contain("round 2/40"));
+            Assert.That(error, Does.Contain("round 1/40"));
         }
 
         var (after, _, said) = Fedactors.Run(command);
         Assert.That(after, Is.Zero, said);
-        Assert.That(said, Does.Not.Contain("round 2/40"));
+        Assert.That(said, Does.Not.Contain("round 1/40"));
         Assert.That(Fedactors.RunHere([.. command[..^1], Out("undisturbed")]).ExitCode, Is.Zero);
         Assert.That(Models(), Is.EqualTo(Models("undisturbed")));
         Assert.That(Summary().GetProperty("weightsSha256").GetString(),

@@ -92,7 +92,8 @@ public sealed class ChangedJournalTests
             var hub = new HubServices(hospitals, Nobody.Instance, new(), TimeProvider.System, Nobody.Instance, null);
             var scheduler = system.ActorOf(JobScheduler.Props(hub, hospitals));
             foreach (var (number, reason) in more.Index())
-                await scheduler.Ask<Scheduling.Accepted>(new Scheduling.Suspend($"{members[number]}", reason), Patience);
+                await scheduler.Ask<Scheduling.Accepted>(
+                    new Scheduling.Suspend($"{members[number]}", reason), Patience);
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
                 .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);
