@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Images.Reading;
 using Microsoft.ML.OnnxRuntime;
 

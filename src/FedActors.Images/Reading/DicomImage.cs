@@ -5,7 +5,6 @@
 //  Not read: lookup tables for greys, overlays, and the windows of single frames (the first frame's is used for all).
 
 using System.Numerics.Tensors;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Images.Reading;
 

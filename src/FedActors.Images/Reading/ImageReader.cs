@@ -1,6 +1,5 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
-using FedActors.Core.Jobs;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 
