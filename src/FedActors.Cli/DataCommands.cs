@@ -13,7 +13,7 @@ using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
 using FedActors.Simulation;
 using Spectre.Console;
-using static FedActors.Cli.CommandOptions;
+using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
+using FedActors.Reports.Papers;
 
 namespace FedActors.Reports.Comparisons;
 
@@ -18,7 +19,8 @@ public sealed record SimulationView(
 
     public ImmutableArray<DrawnPicture> Pictures { get; init; } = [];
 
-    public Characteristics? Characteristics { get; init; }
+    /// <summary>Table 1, with a column for each hospital.</summary>
+    public TextTable? PatientsByHospital { get; init; }
 }
 
 /// <summary>A picture that a hospital's own program drew in a simulation.</summary>
