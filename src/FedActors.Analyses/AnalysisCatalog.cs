@@ -1,14 +1,17 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses;
 

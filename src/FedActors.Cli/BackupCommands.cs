@@ -1,8 +1,9 @@
 using System.CommandLine;
-using FedActors.Actors.Backups;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
+using FedActors.Node.Backups;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,5 +1,5 @@
-using FedActors.Core.Evaluation;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Evaluation;
+using FedActors.Protocol.Numerics;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation;

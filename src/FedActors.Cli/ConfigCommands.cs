@@ -1,11 +1,13 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
 using FedActors.Analyses;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Data;
 using FedActors.Data.Programs;
+using FedActors.Node.Configuration;
+using FedActors.Node.Monitoring;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

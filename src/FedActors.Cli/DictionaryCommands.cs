@@ -1,10 +1,12 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Data;
 using FedActors.Data.Drafting;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

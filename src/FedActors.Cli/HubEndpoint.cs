@@ -1,7 +1,8 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Transport;
-using FedActors.Core.Faults;
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Cli;
 

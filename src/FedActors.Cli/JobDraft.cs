@@ -1,9 +1,12 @@
-using FedActors.Actors.Configuration;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Cli;
 

@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Data.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
 using FedActors.Simulation;
 using static FedActors.CommandLine.CommandOptions;
 

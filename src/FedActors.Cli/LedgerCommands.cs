@@ -1,12 +1,15 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Site;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Hub.Api;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using FedActors.Actors.Api;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
+using FedActors.Hub.Api;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Membership;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,10 +1,10 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
-using FedActors.Officer;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Officer;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

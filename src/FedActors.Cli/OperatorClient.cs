@@ -2,12 +2,14 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Api;
+using FedActors.Hub.Gateway;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Cli;
 

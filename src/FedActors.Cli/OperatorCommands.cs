@@ -1,12 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Hub.Api;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Api;
 using FedActors.Simulation.Results;
 using static FedActors.CommandLine.CommandOptions;
 

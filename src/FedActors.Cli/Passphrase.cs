@@ -1,5 +1,6 @@
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Cli;
 

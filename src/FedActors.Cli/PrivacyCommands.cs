@@ -3,10 +3,12 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using CsvHelper;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Faults;
+using FedActors.Cli.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 using FedActors.Reports;
 using static FedActors.CommandLine.CommandOptions;
 

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 using FedActors.Reports;
+using FedActors.Runtime.Hocon;
 using static FedActors.Reports.ResultText;
 
 namespace FedActors.Cli;

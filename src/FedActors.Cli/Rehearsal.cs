@@ -1,12 +1,15 @@
 using System.Collections.Concurrent;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
-using FedActors.Officer;
+using FedActors.Hospital.Officer;
+using FedActors.Hub.Api;
+using FedActors.Hub.Gateway;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Reports;
+using FedActors.Runtime.Api;
+using FedActors.Simulation.Faults;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Cli;

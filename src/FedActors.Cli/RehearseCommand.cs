@@ -1,5 +1,6 @@
 using System.CommandLine;
-using FedActors.Core.Faults;
+using FedActors.CommandLine.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.CommandLine.CommandOptions;

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Officer;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,12 +1,16 @@
 using System.Text.Json;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
+using FedActors.Client.JobFiles;
+using FedActors.CommandLine.Faults;
 using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Data.Programs;
+using FedActors.Hub.Api;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Cli;
 

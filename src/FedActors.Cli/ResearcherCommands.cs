@@ -1,7 +1,7 @@
 using System.CommandLine;
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
+using FedActors.Hub.Api;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Api;
 using FedActors.Simulation.Results;
 using static FedActors.CommandLine.CommandOptions;
 

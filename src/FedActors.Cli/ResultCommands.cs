@@ -1,6 +1,6 @@
 using System.CommandLine;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,6 +1,7 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Cli;

@@ -1,6 +1,6 @@
 using System.Globalization;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation;

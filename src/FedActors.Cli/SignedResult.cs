@@ -1,6 +1,6 @@
 using System.Text;
-using FedActors.Actors.Api;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Cli;
 

@@ -1,10 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
+using FedActors.Cli.Faults;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Studies;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Membership;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Cli;

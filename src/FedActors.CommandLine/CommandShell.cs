@@ -4,8 +4,9 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using System.Diagnostics.CodeAnalysis;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.CommandLine.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.CommandLine;
 

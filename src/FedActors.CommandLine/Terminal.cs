@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using FedActors.Core.Evaluation;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
 

@@ -1,3 +1,5 @@
+using FedActors.Core.Dictionaries;
+
 namespace FedActors.Data;
 
 /// <summary>One dataset of a hospital.</summary>

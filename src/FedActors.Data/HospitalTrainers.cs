@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data;
 

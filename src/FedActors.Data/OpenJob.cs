@@ -1,5 +1,5 @@
 
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
 using FedActors.Data.Programs;
 
 namespace FedActors.Data;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
 using FedActors.Data.Programs;
 
 namespace FedActors.Data;

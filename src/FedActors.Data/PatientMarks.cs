@@ -1,7 +1,7 @@
 using System.Text;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Data;
 

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using FedActors.Analyses.Tables;
 using FedActors.Analyses.Evaluation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Results;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data;
 

@@ -5,7 +5,6 @@
 //  Restart:  the first sweep comes after an hour. So the hub has an hour to offer its round again.
 
 using System.Collections.Immutable;
-using FedActors.Core.Rounds;
 using FedActors.Data.Programs;
 
 namespace FedActors.Data;

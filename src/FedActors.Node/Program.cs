@@ -1,9 +1,9 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Logs;
-using FedActors.Core.Faults;
 using FedActors.Data;
 using FedActors.Hosting;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Logs;
 using Microsoft.Extensions.Logging;
 
 var config = new Option<string>("--config")

@@ -1,6 +1,7 @@
 using Akka.Actor;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
 using Petabridge.Cmd;
 using Petabridge.Cmd.Host;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Operations.Palette;
+using FedActors.Hub.Api;
 using Petabridge.Cmd;
 
 namespace FedActors.PetabridgeCmd;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using FedActors.Actors.Operations.Palette;
+using FedActors.Hub.Api;
 using Petabridge.Cmd.Host;
 using Host = Petabridge.Cmd.Host.PetabridgeCmd;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 
 namespace FedActors.Reports;

@@ -1,5 +1,5 @@
 using FedActors.Analyses.Describe;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Reports;

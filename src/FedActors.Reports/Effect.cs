@@ -1,5 +1,5 @@
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 
 namespace FedActors.Reports;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Reports;
 

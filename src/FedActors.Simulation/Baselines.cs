@@ -3,9 +3,9 @@ using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;

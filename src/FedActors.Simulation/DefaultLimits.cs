@@ -1,8 +1,10 @@
-using FedActors.Actors.Configuration;
 using FedActors.Analyses;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Simulation;
 

@@ -1,6 +1,6 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Simulation;
 

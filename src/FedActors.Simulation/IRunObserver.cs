@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 

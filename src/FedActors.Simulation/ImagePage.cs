@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 

@@ -2,9 +2,9 @@ using Akka.Actor;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation;
 

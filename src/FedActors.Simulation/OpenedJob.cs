@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
 
 namespace FedActors.Simulation;
 

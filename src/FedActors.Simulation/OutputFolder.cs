@@ -1,7 +1,9 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
+using FedActors.Simulation.Faults;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation;

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Reports.Comparisons;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Simulation;
 

@@ -3,10 +3,12 @@ using FedActors.Analyses;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Data;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation;
 

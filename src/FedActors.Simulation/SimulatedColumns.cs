@@ -1,10 +1,18 @@
 using FedActors.Analyses;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.Settings;
+using FedActors.Data;
 using FedActors.Data.Drafting;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation;
 

@@ -1,8 +1,8 @@
 using Akka.Configuration;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Simulation;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Core.Hospital;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.SecureAggregation;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation;
 

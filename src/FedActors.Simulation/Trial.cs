@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Simulation;

@@ -1,11 +1,14 @@
 using Akka.Actor;
-using FedActors.Actors.Site;
 using FedActors.Actors.Tests.TestKit;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Hospital.Records;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Actors.Tests;
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Actors.Tests.TestKit;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Jobs;
 
 namespace FedActors.Actors.Tests;
 

@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Numerics;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Benchmarks;
 

@@ -3,7 +3,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.CommandLine;
-using FedActors.Core.Evaluation;
+using FedActors.Core.Results;
 using FedActors.Reports;
 
 namespace FedActors.Benchmarks;

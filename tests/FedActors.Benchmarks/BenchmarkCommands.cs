@@ -1,9 +1,9 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Training;
 using FedActors.CommandLine;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Hocon;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Benchmarks;

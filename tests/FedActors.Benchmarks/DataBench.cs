@@ -1,11 +1,14 @@
 using System.Diagnostics;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Benchmarks;
 

@@ -1,6 +1,7 @@
 using BenchmarkDotNet.Attributes;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Benchmarks;
 

@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Identity;
 using FedActors.Simulation;
 
 namespace FedActors.Benchmarks;

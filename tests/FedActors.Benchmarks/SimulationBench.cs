@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation;
 
 namespace FedActors.Benchmarks;

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
 using FedActors.Data.Programs;
 
 namespace FedActors.Benchmarks;

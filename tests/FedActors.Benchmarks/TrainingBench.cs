@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Benchmarks;
 

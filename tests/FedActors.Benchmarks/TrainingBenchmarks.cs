@@ -1,9 +1,9 @@
 using BenchmarkDotNet.Attributes;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Benchmarks;
 

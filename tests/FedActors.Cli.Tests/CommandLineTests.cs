@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Training;
 using FedActors.CommandLine;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation;
 using Microsoft.Extensions.Time.Testing;

@@ -1,5 +1,7 @@
-using FedActors.Actors.Configuration;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation;
 
 namespace FedActors.Cli.Tests;

@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Site;
 using FedActors.CommandLine;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Cli.Tests;
 

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Hub.Scheduling;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Cli.Tests;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.CommandLine;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Cli.Tests;
 

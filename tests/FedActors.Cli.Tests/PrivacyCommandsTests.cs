@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.CommandLine;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Cli.Tests;
 

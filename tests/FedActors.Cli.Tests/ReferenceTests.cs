@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
-using FedActors.Actors.Configuration;
 using FedActors.CommandLine;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Simulation;
 
 namespace FedActors.Cli.Tests;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Cli.Tests;
 

@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Training;
 using FedActors.CommandLine;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Cli.Tests;

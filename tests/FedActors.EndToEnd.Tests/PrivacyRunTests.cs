@@ -1,5 +1,5 @@
 using System.Text.Json;
-using FedActors.Actors.Site;
+using FedActors.Hospital.Records;
 
 namespace FedActors.EndToEnd.Tests;
 

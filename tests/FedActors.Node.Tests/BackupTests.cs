@@ -1,8 +1,8 @@
-using FedActors.Actors.Backups;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Records;
+using FedActors.Node.Backups;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using FedActors.Core.Hub;
+using FedActors.Hub.Scheduling;
 
 namespace FedActors.Hosting.Tests;
 

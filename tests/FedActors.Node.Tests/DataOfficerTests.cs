@@ -1,10 +1,14 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Studies;
-using FedActors.Officer;
+using FedActors.Data.Faults;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Hosting.Tests;

@@ -1,10 +1,16 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 

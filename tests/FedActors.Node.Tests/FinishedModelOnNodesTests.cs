@@ -1,6 +1,6 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hosting.Tests;
 

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
-using FedActors.Core.Hub;
+using FedActors.Hosting;
+using FedActors.Hub.Cluster;
+using FedActors.Hub.Scheduling;
+using FedActors.Node.Configuration;
 using NUnit.Framework.Interfaces;
 
 namespace FedActors.Hosting.Tests;

@@ -1,12 +1,15 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Operations;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
 using FedActors.Data;
+using FedActors.Hospital.Policy;
+using FedActors.Hub.Cluster;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Node.Configuration;
+using FedActors.Node.Monitoring;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Membership;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Hosting.Tests;
 

@@ -1,9 +1,12 @@
 using System.Text.Json;
-using FedActors.Actors.Configuration;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Studies;
-using FedActors.Officer;
+using FedActors.Hospital.Officer;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Hosting.Tests;
 

@@ -1,8 +1,13 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Site;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.SecureAggregation;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Hosting.Tests;
 

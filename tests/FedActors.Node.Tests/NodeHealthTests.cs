@@ -2,12 +2,14 @@ using System.Net;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
+using FedActors.Hospital.Connection;
+using FedActors.Hub.Scheduling;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Roles;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.DependencyInjection;
 

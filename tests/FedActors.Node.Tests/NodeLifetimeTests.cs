@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using FedActors.Actors.Configuration;
 using FedActors.Data;
+using FedActors.Node.Configuration;
 
 namespace FedActors.Hosting.Tests;
 

@@ -1,9 +1,8 @@
 using System.Text;
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Records;
+using FedActors.Hub.Scheduling;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;

@@ -1,6 +1,6 @@
-using FedActors.Actors.Site;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Identity;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Hosting.Tests;

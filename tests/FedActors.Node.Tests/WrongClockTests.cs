@@ -1,8 +1,9 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
 using FedActors.Consoles;
-using FedActors.Core.Approvals;
-using FedActors.Officer;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
 
 namespace FedActors.Hosting.Tests;
 

@@ -1,8 +1,7 @@
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Reports.Tests;

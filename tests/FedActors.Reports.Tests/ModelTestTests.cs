@@ -1,6 +1,6 @@
 using FedActors.Analyses.Evaluation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Reports.Tests;

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
-using FedActors.Core.Identity;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Reports.Tests;
 

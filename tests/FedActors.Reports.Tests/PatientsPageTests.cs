@@ -1,7 +1,9 @@
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Describe;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Data;
+using FedActors.Reports.Comparisons;
 
 namespace FedActors.Reports.Tests;
 

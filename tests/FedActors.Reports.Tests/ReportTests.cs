@@ -3,9 +3,11 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Data;
+using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 
 namespace FedActors.Reports.Tests;

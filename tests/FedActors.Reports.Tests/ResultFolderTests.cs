@@ -2,11 +2,13 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Reports;
 using FedActors.Reports.Comparisons;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Reports.Tests;
 

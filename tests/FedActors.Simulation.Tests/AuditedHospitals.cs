@@ -1,12 +1,16 @@
 using System.Collections.Concurrent;
-using FedActors.Actors.Configuration;
 using FedActors.Analyses;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Simulation.Tests;
 

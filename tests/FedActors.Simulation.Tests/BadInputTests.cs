@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,6 +1,6 @@
 using FedActors.Analyses.Export;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,11 +1,17 @@
 using System.Text;
 using FedActors.Analyses;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Hub.Scheduling;
 
 namespace FedActors.Simulation.Tests;
 

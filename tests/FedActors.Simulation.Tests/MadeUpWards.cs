@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Simulation.Tests;
 

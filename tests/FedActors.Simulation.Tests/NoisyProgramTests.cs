@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Hub.Scheduling;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,7 +1,7 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,15 +1,17 @@
-using FedActors.Actors;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Aggregation;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,12 +1,16 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Actors.Site;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests;
 

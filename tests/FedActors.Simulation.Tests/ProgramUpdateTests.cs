@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Hub.Scheduling;
 
 namespace FedActors.Simulation.Tests;
 

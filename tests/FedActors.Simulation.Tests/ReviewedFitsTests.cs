@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests;
 

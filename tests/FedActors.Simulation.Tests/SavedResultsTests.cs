@@ -1,4 +1,4 @@
-using FedActors.Core.Faults;
+using FedActors.Analyses.Training;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;

@@ -1,6 +1,8 @@
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests;
 

@@ -3,7 +3,8 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Akka.Actor;
-using FedActors.Core.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Structure.Tests;
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Structure.Tests;
 

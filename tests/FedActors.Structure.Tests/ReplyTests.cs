@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Api;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Structure.Tests;
 

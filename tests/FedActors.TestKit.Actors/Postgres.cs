@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Versioning;
-using FedActors.Actors.Configuration;
-using FedActors.Simulation.Rehearsals;
+using FedActors.Runtime.Hocon;
 using Npgsql;
 
 namespace FedActors.TestKit;

@@ -5,11 +5,12 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
+using FedActors.Hub.Cluster;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

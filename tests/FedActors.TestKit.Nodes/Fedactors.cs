@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using FedActors.Cli;
-using FedActors.CommandLine;
 using FedActors.Simulation;
 
 namespace FedActors.TestKit;

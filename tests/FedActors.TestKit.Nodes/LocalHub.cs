@@ -1,9 +1,12 @@
 using Akka.Actor;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
+using FedActors.Hospital.Connection;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

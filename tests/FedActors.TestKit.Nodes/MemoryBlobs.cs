@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Actors.Storage;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.TestKit;
 

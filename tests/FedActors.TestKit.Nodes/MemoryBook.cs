@@ -1,4 +1,4 @@
-using FedActors.Core.Approvals;
+using FedActors.Hospital.Approvals;
 
 namespace FedActors.TestKit;
 

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.TestKit;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.TestKit;
 

@@ -1,7 +1,7 @@
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

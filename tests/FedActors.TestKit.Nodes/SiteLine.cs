@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Connection;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.TestKit;
 

@@ -1,9 +1,10 @@
 using Akka.Actor;
-using FedActors.Actors;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Hospital;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.TestKit;
 

@@ -3,9 +3,9 @@ using FedActors.Analyses;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Simulation;
 
 namespace FedActors.TestKit;
 

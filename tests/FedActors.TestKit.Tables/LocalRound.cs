@@ -2,9 +2,6 @@ using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 
 namespace FedActors.TestKit;
 

@@ -1,5 +1,3 @@
-using FedActors.Simulation;
-
 namespace FedActors.TestKit;
 
 /// <summary>A job with 150 made-up patients at three hospitals, in a folder that is deleted after the test.</summary>

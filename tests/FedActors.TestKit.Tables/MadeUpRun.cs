@@ -1,15 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Evaluation;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
-using FedActors.Reports;
-using FedActors.Reports.Comparisons;
-using FedActors.Simulation;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
 
 namespace FedActors.TestKit;
 

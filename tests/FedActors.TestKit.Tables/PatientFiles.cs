@@ -1,6 +1,6 @@
 using System.Text;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Data;
 using FedActors.Data.Queries;
 
 namespace FedActors.TestKit;

@@ -1,4 +1,5 @@
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
 
 namespace FedActors.TestKit;
 

@@ -1,5 +1,8 @@
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.TestKit;
 

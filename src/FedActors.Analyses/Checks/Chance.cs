@@ -1,4 +1,4 @@
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Checks;
 

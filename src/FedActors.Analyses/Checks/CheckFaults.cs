@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Analyses.Checks;
 
 /// <summary>The faults and warnings of the folder Checks.</summary>

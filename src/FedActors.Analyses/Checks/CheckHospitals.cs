@@ -1,7 +1,9 @@
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 

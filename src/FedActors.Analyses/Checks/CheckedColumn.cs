@@ -1,7 +1,7 @@
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Checks;
 

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Checks;
 

@@ -1,7 +1,8 @@
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Checks;

@@ -1,5 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Faults;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Describe;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Describe;
 

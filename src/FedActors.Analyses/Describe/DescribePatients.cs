@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Describe;

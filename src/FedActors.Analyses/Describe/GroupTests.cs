@@ -3,7 +3,7 @@
 //            (standardised differences). They equal R's oneway.test, kruskal.test, chisq.test and fisher.test.
 
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 using MathNet.Numerics;
 
 namespace FedActors.Analyses.Describe;

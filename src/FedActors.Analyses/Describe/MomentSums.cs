@@ -1,5 +1,6 @@
-using FedActors.Core.Faults;
+using FedActors.Analyses.Faults;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Describe;
 

@@ -12,7 +12,7 @@
 
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Describe;

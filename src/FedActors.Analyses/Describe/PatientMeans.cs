@@ -1,5 +1,5 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Describe;
 

@@ -8,7 +8,7 @@
 
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Describe;
 

@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
 
 //  What the statistics before round 1 decide
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A

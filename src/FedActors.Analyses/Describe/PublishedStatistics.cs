@@ -1,9 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Describe;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Rounds;
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Describe;
 

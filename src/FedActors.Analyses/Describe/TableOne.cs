@@ -1,6 +1,6 @@
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Describe;
 

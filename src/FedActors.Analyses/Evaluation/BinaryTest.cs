@@ -1,8 +1,10 @@
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Evaluation;
 

@@ -3,13 +3,15 @@
 //      Slope:      the outcome on the prediction. Below 1, the predictions are too extreme.
 //  Source:   Cox, Biometrika 1958;45:562; Van Calster et al., BMC Med. 2019;17:230.
 
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
-using FedActors.Core.Evaluation;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;
 

@@ -1,6 +1,9 @@
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 

@@ -1,9 +1,11 @@
 using FedActors.Analyses.Checks;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Survival;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

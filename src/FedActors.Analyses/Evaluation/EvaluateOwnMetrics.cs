@@ -1,10 +1,13 @@
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Evaluation;
 

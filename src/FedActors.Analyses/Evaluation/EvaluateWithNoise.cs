@@ -1,7 +1,8 @@
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Analyses.Evaluation;
 
 /// <summary>The faults and warnings of the folder Evaluation.</summary>

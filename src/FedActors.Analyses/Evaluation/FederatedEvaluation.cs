@@ -12,8 +12,8 @@
 
 using System.Collections.Immutable;
 using System.Numerics;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Evaluation;
 

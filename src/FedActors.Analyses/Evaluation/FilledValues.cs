@@ -1,7 +1,6 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

@@ -8,9 +8,9 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Evaluation;
 

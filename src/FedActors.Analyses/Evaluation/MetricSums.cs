@@ -6,7 +6,7 @@
 //            ring of 32 bits with up to 2^18 hospitals.
 //  Error:    at most 5e-10 of the range.
 
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Analyses.Evaluation;

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;
 

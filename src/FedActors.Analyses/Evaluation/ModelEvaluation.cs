@@ -1,9 +1,7 @@
 using System.Numerics.Tensors;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Evaluation;
 

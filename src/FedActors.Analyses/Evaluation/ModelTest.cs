@@ -5,9 +5,8 @@
 //            wide at z = 0, and 0.03 at z = 3.
 //  Error:    rows in one bin count as tied. The AUROC is off by at most half the share of such pairs.
 
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;
 

@@ -7,10 +7,9 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Evaluation;
 

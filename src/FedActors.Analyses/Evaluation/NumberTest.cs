@@ -1,5 +1,5 @@
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

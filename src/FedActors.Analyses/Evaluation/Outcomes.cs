@@ -1,4 +1,4 @@
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Evaluation;
 

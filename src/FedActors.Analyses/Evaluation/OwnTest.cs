@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Evaluation;
 

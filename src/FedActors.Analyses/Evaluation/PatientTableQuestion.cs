@@ -1,6 +1,6 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Evaluation;
 

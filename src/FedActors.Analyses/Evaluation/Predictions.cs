@@ -1,6 +1,6 @@
-using System.Numerics.Tensors;
 using System.Collections.Immutable;
-using FedActors.Core.Jobs;
+using System.Numerics.Tensors;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Evaluation;
 

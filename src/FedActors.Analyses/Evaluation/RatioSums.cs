@@ -5,8 +5,6 @@
 //  Source:   Jaeckel, Bell Laboratories Memorandum 1972; Therneau, Watson, "The concordance statistic and the Cox
 //            model", Mayo Clinic 2015. DeLong's variance (Biometrics 1988;44:837) has n - 1 where this one has n.
 
-using FedActors.Core.Evaluation;
-
 namespace FedActors.Analyses.Evaluation;
 
 /// <param name="Denominator">The sum of B.</param>

@@ -1,5 +1,3 @@
-using FedActors.Core.Evaluation;
-
 namespace FedActors.Analyses.Evaluation;
 
 /// <summary>

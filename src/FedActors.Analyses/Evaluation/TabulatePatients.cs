@@ -1,8 +1,11 @@
 using System.Runtime.CompilerServices;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

@@ -1,6 +1,9 @@
 using FedActors.Analyses.Checks;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;

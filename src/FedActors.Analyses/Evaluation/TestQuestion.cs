@@ -1,7 +1,6 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Evaluation;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Evaluation;
 

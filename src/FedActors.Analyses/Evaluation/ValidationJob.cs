@@ -1,10 +1,12 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Evaluation;
 

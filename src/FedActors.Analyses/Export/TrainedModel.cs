@@ -1,14 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Analyses.Export;
 

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Analyses.Faults;
 
 /// <summary>The faults and warnings that several analyses share.</summary>

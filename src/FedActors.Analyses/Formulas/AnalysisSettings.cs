@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Formulas;
 

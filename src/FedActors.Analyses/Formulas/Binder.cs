@@ -5,8 +5,9 @@
 
 using System.Globalization;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Formulas;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Formulas;
 

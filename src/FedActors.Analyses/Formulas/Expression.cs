@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Formulas;
 

@@ -7,7 +7,7 @@
 //  Limits:   another party writes the text. Its length and depth are limited, so it cannot overflow a stack.
 
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Formulas;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Formulas;
 

@@ -1,9 +1,14 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Groups;
 

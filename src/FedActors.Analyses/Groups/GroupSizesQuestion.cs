@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Groups;
 

@@ -1,4 +1,5 @@
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Groups;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Groups;
 

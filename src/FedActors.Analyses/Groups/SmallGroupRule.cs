@@ -7,9 +7,10 @@
 //  Limits:   docs/disclosure.md.
 
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Groups;
 

@@ -1,6 +1,8 @@
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Groups;
 

@@ -1,8 +1,8 @@
 using System.Numerics.Tensors;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 //  Cox proportional hazards, stratified

@@ -5,7 +5,7 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Models;
 

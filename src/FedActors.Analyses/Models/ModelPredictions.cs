@@ -1,5 +1,5 @@
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
 
 namespace FedActors.Analyses.Models;
 

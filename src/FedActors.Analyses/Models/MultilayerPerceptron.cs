@@ -14,9 +14,9 @@ using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Models;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 

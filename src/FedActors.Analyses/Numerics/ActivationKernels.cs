@@ -8,7 +8,7 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Numerics;

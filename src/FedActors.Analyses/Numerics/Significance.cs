@@ -1,5 +1,6 @@
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using MathNet.Numerics;
 using MathNet.Numerics.Distributions;

@@ -6,8 +6,11 @@ using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,4 +1,5 @@
-using FedActors.Core.Faults;
+using FedActors.Analyses.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Regression;
 

@@ -3,11 +3,14 @@
 //      Proportional hazards:  the score test of a further term x log(t). It needs no list of event times.
 //  Source:   Therneau, Grambsch, "Modeling Survival Data", 2000, 3.4 and 6.2; R's cox.zph(transform = "log").
 
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Numerics;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,5 +1,5 @@
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,5 +1,5 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Regression;
 

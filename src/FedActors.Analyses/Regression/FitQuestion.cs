@@ -1,6 +1,5 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Regression;

@@ -1,6 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 

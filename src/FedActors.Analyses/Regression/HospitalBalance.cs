@@ -3,8 +3,8 @@
 //      this number. It follows from Pearson's chi-square of arm by hospital, so no sum has a place for one hospital.
 
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Regression;
 

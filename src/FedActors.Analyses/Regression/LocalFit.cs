@@ -6,9 +6,7 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Regression;
 

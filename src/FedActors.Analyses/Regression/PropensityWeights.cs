@@ -3,13 +3,17 @@
 //      t is 1 (ate), e (att) or e (1 - e) (overlap).
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
 
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Regression;
 

@@ -3,8 +3,8 @@
 //      of the true effects. Each estimate then has the weight 1 / (its variance + tau²).
 //  Source:   DerSimonian, Laird, Control. Clin. Trials 1986;7:177; Higgins, Thompson, Stat. Med. 2002;21:1539 (I²).
 
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Evaluation;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,8 +1,13 @@
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Models;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,7 +1,7 @@
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Models;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Regression;
 

@@ -1,3 +1,7 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+
 namespace FedActors.Analyses.Regression;
 
 /// <summary>A prediction for each patient. Both texts are expressions for the analysis <c>validate</c>, and for R.

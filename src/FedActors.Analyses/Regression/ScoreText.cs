@@ -3,6 +3,7 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Core.Numerics;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 

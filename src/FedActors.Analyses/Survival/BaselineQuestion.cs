@@ -13,9 +13,9 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Training;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Survival;
 

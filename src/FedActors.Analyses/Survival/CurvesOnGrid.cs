@@ -1,9 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Survival;
 

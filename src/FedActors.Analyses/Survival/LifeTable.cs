@@ -4,7 +4,7 @@
 //            equals the infinitesimal jackknife of R's survfit.
 //  Source:   Kaplan, Meier, JASA 1958;53:457; Aalen, Johansen, Scand. J. Stat. 1978;5:141.
 
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 
 namespace FedActors.Analyses.Survival;
 

@@ -1,9 +1,12 @@
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 

@@ -9,8 +9,9 @@
 //      job's plan.
 
 using System.Text.RegularExpressions;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Analyses.Tables;

@@ -1,5 +1,8 @@
+using FedActors.Analyses.Faults;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Tables;
 

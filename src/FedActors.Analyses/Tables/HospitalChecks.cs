@@ -5,7 +5,7 @@
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
 using System.Text.RegularExpressions;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tables;
 

@@ -1,8 +1,9 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tables;
 

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Faults;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tables;
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tables;
 

@@ -3,9 +3,11 @@
 //      category:  one input for each value but the first: 1 if the row has it, else 0.
 
 using System.Runtime.CompilerServices;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tables;
 

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using FedActors.Core.Jobs;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Tables;
 

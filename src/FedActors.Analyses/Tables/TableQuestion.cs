@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tables;

@@ -1,5 +1,3 @@
-using FedActors.Core.Jobs;
-
 namespace FedActors.Analyses.Training;
 
 /// <summary>Creates the aggregation strategy for a job.</summary>

@@ -1,7 +1,7 @@
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Training;
 

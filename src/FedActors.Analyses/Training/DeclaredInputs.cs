@@ -1,5 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Training;
 

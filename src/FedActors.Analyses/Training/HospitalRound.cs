@@ -6,13 +6,16 @@
 
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,5 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Training;
 

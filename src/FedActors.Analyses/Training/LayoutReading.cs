@@ -1,3 +1,5 @@
+using FedActors.Core.VectorCodes;
+
 namespace FedActors.Analyses.Training;
 
 /// <summary>Reads stored weights by their layout.</summary>

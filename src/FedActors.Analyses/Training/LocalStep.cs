@@ -16,7 +16,6 @@
 //            one step needs no parts, because the mean of such steps is a step on the pooled patients.
 
 using System.Numerics.Tensors;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Training;
 

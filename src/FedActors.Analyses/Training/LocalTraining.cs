@@ -10,8 +10,6 @@
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 
 namespace FedActors.Analyses.Training;
 

@@ -7,7 +7,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using FedActors.Core.Numerics;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Training;
 

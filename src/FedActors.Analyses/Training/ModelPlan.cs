@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,5 +1,7 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Faults;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 

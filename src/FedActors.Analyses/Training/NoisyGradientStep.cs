@@ -5,7 +5,7 @@
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,6 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using FedActors.Analyses.Faults;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Training;
 

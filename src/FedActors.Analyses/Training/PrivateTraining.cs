@@ -10,9 +10,9 @@
 
 using System.Buffers;
 using System.Numerics.Tensors;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Training;
 

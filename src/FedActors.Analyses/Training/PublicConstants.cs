@@ -8,7 +8,11 @@
 //  Limits:   the clip can still shorten values far from a centre that the job gives, and the gradients of other models.
 //            Privacy holds with every clip.
 
-using FedActors.Core.Faults;
+using FedActors.Analyses.Faults;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Training;
 

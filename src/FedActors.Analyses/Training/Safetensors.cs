@@ -9,6 +9,7 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,3 +1,9 @@
+using FedActors.Analyses.Faults;
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
 namespace FedActors.Analyses.Training;
 
 /// <summary>A hospital that only trains, with the same trainer in every job.</summary>

@@ -8,9 +8,11 @@
 //  FA-4035:  a running statistic was beyond its range.
 //  FA-4036:  the updates of a network or a program were rounded to steps above 1e-6.
 
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Training;
 

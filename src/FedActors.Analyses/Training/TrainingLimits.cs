@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace FedActors.Analyses.Training;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,8 +1,12 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 

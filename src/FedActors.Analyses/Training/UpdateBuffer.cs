@@ -1,5 +1,5 @@
 using System.Buffers;
-using FedActors.Core.Jobs;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Training;
 

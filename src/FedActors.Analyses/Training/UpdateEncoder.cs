@@ -9,7 +9,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
-using FedActors.Core.Jobs;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Training;
 

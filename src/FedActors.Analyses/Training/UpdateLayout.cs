@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Analyses.Training;
 

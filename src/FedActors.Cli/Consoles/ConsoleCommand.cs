@@ -1,8 +1,10 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Consoles;
-using FedActors.Core.Faults;
+using FedActors.Hospital.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli.Consoles;

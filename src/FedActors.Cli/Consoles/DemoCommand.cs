@@ -1,6 +1,6 @@
 using System.CommandLine;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Simulation;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.CommandLine.CommandOptions;

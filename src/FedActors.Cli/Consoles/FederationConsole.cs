@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
 using FedActors.Consoles;
+using FedActors.Hub.Api;
 using FedActors.Reports.Consoles;
+using FedActors.Runtime.Api;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using static FedActors.Actors.Operations.Palette.OperatorRequest;
+using static FedActors.Hub.Api.OperatorRequest;
 
 namespace FedActors.Cli.Consoles;
 

@@ -1,7 +1,8 @@
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Cli.Consoles;
 

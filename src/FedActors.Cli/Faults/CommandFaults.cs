@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Cli.Faults;
 
 /// <summary>The faults that Cli finds.</summary>

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Client.Faults;
 
 /// <summary>The faults that Client finds.</summary>

@@ -1,11 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,5 +1,8 @@
 using System.Text.Json.Nodes;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Settings;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

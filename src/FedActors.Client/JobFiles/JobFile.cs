@@ -1,9 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Akka.Configuration;
+using FedActors.Analyses.Training;
+using FedActors.Client.Faults;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
+using FedActors.Data;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

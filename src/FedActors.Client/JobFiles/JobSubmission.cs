@@ -1,8 +1,11 @@
 using System.Text.Json;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Client.Faults;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

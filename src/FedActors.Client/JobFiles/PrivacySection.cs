@@ -1,5 +1,6 @@
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

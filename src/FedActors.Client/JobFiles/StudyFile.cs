@@ -1,10 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using FedActors.Client.Faults;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
 using FedActors.Core.Studies;
+using FedActors.Data;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

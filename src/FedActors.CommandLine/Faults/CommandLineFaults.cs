@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.CommandLine.Faults;
 
 /// <summary>The faults that CommandLine finds.</summary>

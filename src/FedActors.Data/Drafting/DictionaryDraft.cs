@@ -8,7 +8,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,5 +1,5 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;
 

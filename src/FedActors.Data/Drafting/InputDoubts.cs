@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,6 +1,8 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;
 

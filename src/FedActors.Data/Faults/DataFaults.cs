@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Data.Faults;
 
 /// <summary>The faults that Data finds.</summary>

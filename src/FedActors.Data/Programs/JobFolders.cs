@@ -4,8 +4,8 @@
 //  Privacy:  the name has the whole hash of the plan. So a job without noise never gets the files of a job with noise.
 //  Deletion: 30 days after the job's last task, by the confirmed time. Until then, the job can continue.
 
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 

@@ -1,8 +1,9 @@
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Training;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -1,5 +1,5 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 

@@ -1,5 +1,6 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Faults;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 

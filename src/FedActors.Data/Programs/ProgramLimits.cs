@@ -7,8 +7,8 @@
 //            if the machine has no memory left.
 
 using System.Globalization;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -1,6 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

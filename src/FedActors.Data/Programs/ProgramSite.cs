@@ -1,6 +1,3 @@
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-
 namespace FedActors.Data.Programs;
 
 /// <summary>Where a job's program works.</summary>

@@ -1,6 +1,6 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 

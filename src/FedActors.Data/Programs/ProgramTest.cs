@@ -6,9 +6,10 @@
 
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Data.Programs;
 

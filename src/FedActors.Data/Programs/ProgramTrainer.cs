@@ -1,7 +1,7 @@
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -3,9 +3,9 @@
 //  Consent:  a version runs only if the hospital lists its SHA-256. Neither a changed file nor a job adds a version.
 //  Deletion: a copy stays while the hospital lists it, so that an older job can continue after an update.
 
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 

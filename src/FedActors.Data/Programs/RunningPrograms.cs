@@ -4,8 +4,6 @@
 //  Limit:    the hospital's agent lets at most programs-at-once jobs work. So this class needs no queue.
 //  Restart:  a process that an earlier node has left counts as idle until its job works again.
 
-using FedActors.Core.Rounds;
-
 namespace FedActors.Data.Programs;
 
 /// <summary>Keeps the number of living programs within <see cref="HospitalPrograms.ProgramsAtOnce"/>.</summary>

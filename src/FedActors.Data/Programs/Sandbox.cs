@@ -8,7 +8,6 @@
 
 using System.ComponentModel;
 using System.Diagnostics;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Data.Programs;
 

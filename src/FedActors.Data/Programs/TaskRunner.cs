@@ -9,7 +9,7 @@
 //  Protocol: docs/trainers.md
 
 using System.Text.Json;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -5,9 +5,11 @@
 //                  dropout on, or fits something that it does not send.
 //  Limit:      these checks find mistakes. A program that wants to deceive can send any figures.
 
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -2,7 +2,7 @@
 //      At a node, each job has its own: trainers/TRAINER/NAME. NAME is the first half of the hash of the job's plan.
 //      The whole hash would make the path of the socket too long.
 
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Data.Programs;
 

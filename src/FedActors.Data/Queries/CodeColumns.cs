@@ -11,8 +11,10 @@
 
 using System.Data.Common;
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Queries;
 

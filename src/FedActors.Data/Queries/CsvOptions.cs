@@ -6,8 +6,8 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Queries;
 

@@ -9,8 +9,10 @@ using System.Text;
 using Apache.Arrow;
 using Apache.Arrow.Types;
 using DuckDB.NET.Data;
+using FedActors.Analyses.Faults;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 using Column = FedActors.Analyses.Tables.Column;
 using Table = FedActors.Analyses.Tables.Table;
 

@@ -9,7 +9,8 @@ using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Queries;
 

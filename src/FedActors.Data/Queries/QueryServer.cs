@@ -7,8 +7,8 @@ using System.Data;
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Queries;
 

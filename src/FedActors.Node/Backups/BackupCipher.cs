@@ -6,7 +6,8 @@
 
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using FedActors.Core.Faults;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Backups;
 

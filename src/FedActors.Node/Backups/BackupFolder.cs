@@ -1,7 +1,9 @@
 using System.IO.Compression;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Backups;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Backups;
 

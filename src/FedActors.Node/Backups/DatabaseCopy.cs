@@ -1,7 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
+using FedActors.Node.Configuration;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Backups;

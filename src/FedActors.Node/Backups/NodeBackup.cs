@@ -1,9 +1,11 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Backups;

@@ -1,12 +1,16 @@
 using System.Data.Common;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Backups;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
+using FedActors.Node.Configuration;
 
 namespace FedActors.Node.Backups;
 

@@ -1,5 +1,7 @@
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Node.Backups;
 

@@ -1,6 +1,12 @@
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Data;
+using FedActors.Hospital.Policy;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Node.Configuration;
 

@@ -2,8 +2,15 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
+using FedActors.Data;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Node.Configuration;
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Net;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Data;
+using FedActors.Hospital.Policy;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Node.Configuration;
 

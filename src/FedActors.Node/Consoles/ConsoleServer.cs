@@ -1,5 +1,6 @@
 using System.Security.Claims;
-using FedActors.Core.Faults;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Roles;
 using Microsoft.AspNetCore.Antiforgery;

@@ -1,5 +1,5 @@
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

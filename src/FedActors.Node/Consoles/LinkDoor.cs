@@ -1,7 +1,8 @@
 using System.Net;
 using System.Security.Claims;
 using System.Security.Cryptography;
-using FedActors.Core.Faults;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Node.Faults;
 
 /// <summary>The faults that Node finds.</summary>

@@ -1,7 +1,8 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Transport;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.Hosting;

@@ -1,6 +1,7 @@
-using FedActors.Actors.Configuration;
 using FedActors.Core.Faults;
-using FedActors.Officer;
+using FedActors.Hospital.Officer;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Roles;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

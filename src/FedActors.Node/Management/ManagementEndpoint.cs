@@ -1,11 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using FedActors.Actors;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
 using FedActors.Monitoring;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Roles;
+using FedActors.Runtime.Actors;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Hosting;

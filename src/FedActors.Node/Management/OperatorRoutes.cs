@@ -1,10 +1,10 @@
 using System.Net.ServerSentEvents;
 using System.Text.Encodings.Web;
 using System.Text.Json.Serialization;
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Hub.Api;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;

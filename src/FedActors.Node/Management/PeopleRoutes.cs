@@ -1,5 +1,5 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
+using FedActors.Hub.Api;
+using FedActors.Node.Configuration;
 using FedActors.Roles;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

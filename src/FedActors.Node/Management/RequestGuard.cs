@@ -1,9 +1,10 @@
 using System.Net;
-using FedActors.Actors.Api;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

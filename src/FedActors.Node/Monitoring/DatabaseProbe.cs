@@ -1,7 +1,8 @@
 using System.Data.Common;
 using Akka.Actor;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Monitoring;
 

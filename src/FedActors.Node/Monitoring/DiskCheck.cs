@@ -1,6 +1,7 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Node.Monitoring;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Monitoring;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Transport;
+using FedActors.Hub.Cluster;
+using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Monitoring;

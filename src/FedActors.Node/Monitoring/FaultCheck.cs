@@ -1,4 +1,4 @@
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FedActors.Monitoring;

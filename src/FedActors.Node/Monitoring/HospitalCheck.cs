@@ -1,8 +1,9 @@
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Core.Faults;
+using FedActors.Hub.Api;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Roles;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Monitoring;
 

@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using System.Net.NetworkInformation;
 using Akka.Actor;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Roles;
 
 namespace FedActors.Monitoring;

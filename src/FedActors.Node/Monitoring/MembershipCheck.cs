@@ -1,5 +1,5 @@
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Monitoring;
 

@@ -1,12 +1,13 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using FedActors.Actors;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 using FedActors.Roles;
+using FedActors.Runtime.Actors;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Monitoring;

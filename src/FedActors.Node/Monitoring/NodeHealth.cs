@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FedActors.Monitoring;

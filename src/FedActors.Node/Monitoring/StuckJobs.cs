@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
-using FedActors.Core.Hub;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
 using FedActors.Roles;
 
 namespace FedActors.Monitoring;

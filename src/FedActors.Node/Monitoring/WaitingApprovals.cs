@@ -1,6 +1,6 @@
-using FedActors.Actors.Configuration;
 using FedActors.Core.Studies;
-using FedActors.Officer;
+using FedActors.Hospital.Officer;
+using FedActors.Node.Configuration;
 
 namespace FedActors.Monitoring;
 

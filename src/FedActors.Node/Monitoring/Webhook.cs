@@ -1,8 +1,9 @@
 using System.Text.Json;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

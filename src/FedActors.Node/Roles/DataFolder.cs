@@ -1,9 +1,11 @@
-using FedActors.Actors.Backups;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Records;
+using FedActors.Node.Backups;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Roles;
 

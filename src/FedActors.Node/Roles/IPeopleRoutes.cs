@@ -1,4 +1,4 @@
-using FedActors.Actors.Operations.Palette;
+using FedActors.Hub.Api;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 

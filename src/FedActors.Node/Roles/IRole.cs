@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
-using FedActors.Actors.Storage;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Roles;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using FedActors.Actors.Configuration;
+using FedActors.Node.Configuration;
 
 namespace FedActors.Roles;
 

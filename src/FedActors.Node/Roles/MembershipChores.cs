@@ -1,9 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
+using FedActors.Hub.Cluster;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Roles;

@@ -1,7 +1,8 @@
 using Akka.Event;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Roles;
 

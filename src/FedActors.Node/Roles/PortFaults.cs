@@ -1,5 +1,6 @@
 using System.Net.Sockets;
-using FedActors.Core.Faults;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Roles;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Analyses.Evaluation;
-using FedActors.Core.Evaluation;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.Reports.TableOne;
 

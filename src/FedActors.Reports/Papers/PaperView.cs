@@ -1,4 +1,4 @@
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 
 namespace FedActors.Reports.Papers;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.Reports.Papers;
 

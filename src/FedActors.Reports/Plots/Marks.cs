@@ -1,4 +1,4 @@
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 
 namespace FedActors.Reports.Plots;
 

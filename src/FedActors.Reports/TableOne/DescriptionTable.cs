@@ -1,5 +1,5 @@
 using FedActors.Analyses.Describe;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 
 namespace FedActors.Reports.TableOne;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Reports.Papers;
 
 namespace FedActors.Reports.TableOne;

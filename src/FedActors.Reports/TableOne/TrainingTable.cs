@@ -1,4 +1,4 @@
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 
 namespace FedActors.Reports.TableOne;

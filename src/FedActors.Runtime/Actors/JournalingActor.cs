@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Machines;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Machines;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Runtime.Actors;
 

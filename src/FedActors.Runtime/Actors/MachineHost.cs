@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Site;
-using FedActors.Core.Faults;
-using FedActors.Core.Machines;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Machines;
 
 namespace FedActors.Runtime.Actors;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using FedActors.Core.Faults;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Runtime.Actors;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Runtime.Api;
 

@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using FedActors.Actors.Storage;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Runtime.Api;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Membership;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Runtime.Api;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 

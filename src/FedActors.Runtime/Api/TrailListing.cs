@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Storage;
 
 namespace FedActors.Runtime.Api;
 

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Runtime.Faults;
 
 /// <summary>The faults that Runtime finds.</summary>

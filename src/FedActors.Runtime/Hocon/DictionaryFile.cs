@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Hocon;
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Hocon;
 

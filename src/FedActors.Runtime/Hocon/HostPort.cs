@@ -1,5 +1,5 @@
 using System.Globalization;
-using FedActors.Core.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Hocon;
 

@@ -1,5 +1,4 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Runtime.Hocon;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Hocon;
 

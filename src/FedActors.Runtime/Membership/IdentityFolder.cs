@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Runtime.Membership;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Runtime.Membership;
 

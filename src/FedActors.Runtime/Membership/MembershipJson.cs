@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Runtime.Membership;
 

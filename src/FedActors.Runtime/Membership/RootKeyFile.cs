@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Runtime.Membership;
 

@@ -1,6 +1,4 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Runtime.Membership;
 

@@ -2,8 +2,7 @@ using System.Collections.Immutable;
 using System.Data.Common;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using FedActors.Actors.Storage;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Runtime.Membership;
 

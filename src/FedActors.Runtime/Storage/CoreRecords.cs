@@ -1,16 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using FedActors.Core.Studies;
-using static FedActors.Actors.Storage.RecordSchema;
-using static FedActors.Core.Rounds.RoundProtocol;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
 using static FedActors.Core.Rounds.SupervisionProtocol;
-using static FedActors.Core.Rounds.WitnessProtocol;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
-using Inbox = FedActors.Core.SecureAggregation.SecureAggregationProtocol.Inbox;
+using static FedActors.Protocol.Messages.RoundProtocol;
+using static FedActors.Protocol.Messages.WitnessProtocol;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
+using static FedActors.Runtime.Storage.RecordSchema;
+using Inbox = FedActors.Protocol.SecureSum.SecureAggregationProtocol.Inbox;
 
 namespace FedActors.Runtime.Storage;
 

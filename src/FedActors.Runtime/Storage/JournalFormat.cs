@@ -1,5 +1,6 @@
 using System.Data.Common;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Runtime.Storage;

@@ -1,7 +1,5 @@
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
-using static FedActors.Actors.Storage.RecordSchema;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Runtime.Storage.RecordSchema;
 
 namespace FedActors.Runtime.Storage;
 

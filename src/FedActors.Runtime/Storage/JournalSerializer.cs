@@ -1,7 +1,7 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 using Google.Protobuf;
 
 namespace FedActors.Runtime.Storage;

@@ -1,8 +1,9 @@
 using System.Data.Common;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
 using Npgsql;
 
 namespace FedActors.Runtime.Storage;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Storage;
 

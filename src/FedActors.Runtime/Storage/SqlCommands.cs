@@ -1,5 +1,5 @@
 using System.Data.Common;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Runtime.Storage;
 

@@ -1,5 +1,5 @@
 using System.Data.Common;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Runtime.Storage;

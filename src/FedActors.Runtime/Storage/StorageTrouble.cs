@@ -1,7 +1,8 @@
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Pattern;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using Microsoft.Data.Sqlite;
 using Npgsql;
 

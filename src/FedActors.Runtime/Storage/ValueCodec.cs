@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Identity;
 using Google.Protobuf;
-using CoreBytes = FedActors.Core.Identity.ByteString;
+using CoreBytes = FedActors.Protocol.Identity.ByteString;
 using ProtoBytes = Google.Protobuf.ByteString;
 
 namespace FedActors.Runtime.Storage;

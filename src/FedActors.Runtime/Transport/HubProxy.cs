@@ -1,6 +1,6 @@
 using System.Net;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Runtime.Transport;
 

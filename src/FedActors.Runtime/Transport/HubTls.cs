@@ -1,8 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Runtime.Transport;
 

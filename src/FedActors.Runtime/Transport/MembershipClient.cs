@@ -1,8 +1,9 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Runtime.Transport;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Runtime.Transport;
 

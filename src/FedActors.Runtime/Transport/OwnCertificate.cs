@@ -1,5 +1,5 @@
 using System.Net.Security;
-using FedActors.Actors.Membership;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Runtime.Transport;
 

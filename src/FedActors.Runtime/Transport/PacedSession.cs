@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Runtime.Transport;
 

@@ -1,4 +1,5 @@
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Transport;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
-using FedActors.Core.Identity;
-using static FedActors.Actors.Transport.SessionProtocol;
+using FedActors.Protocol.Identity;
+using static FedActors.Runtime.Transport.SessionProtocol;
 
 namespace FedActors.Runtime.Transport;
 

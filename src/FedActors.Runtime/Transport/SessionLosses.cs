@@ -1,5 +1,6 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Transport;
 

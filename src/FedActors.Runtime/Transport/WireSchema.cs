@@ -1,6 +1,6 @@
-using FedActors.Actors.Storage;
-using static FedActors.Actors.Storage.RecordSchema;
-using static FedActors.Actors.Transport.SessionProtocol;
+using FedActors.Runtime.Storage;
+using static FedActors.Runtime.Storage.RecordSchema;
+using static FedActors.Runtime.Transport.SessionProtocol;
 
 namespace FedActors.Runtime.Transport;
 

@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
-using FedActors.Core.Identity;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using Google.Protobuf;
 
 namespace FedActors.Runtime.Transport;

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Simulation.Faults;
 
 /// <summary>The faults that Simulation finds.</summary>

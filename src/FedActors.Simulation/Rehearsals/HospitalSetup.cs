@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
+using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;
 

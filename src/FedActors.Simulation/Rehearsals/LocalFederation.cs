@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Simulation.Rehearsals;
 

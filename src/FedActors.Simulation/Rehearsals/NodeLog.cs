@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
-using FedActors.Core.Faults;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -1,4 +1,5 @@
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Simulation.Faults;
 using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation.Rehearsals;

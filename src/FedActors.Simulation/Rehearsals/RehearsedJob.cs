@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
 using FedActors.Analyses;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Data.Programs;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;
 

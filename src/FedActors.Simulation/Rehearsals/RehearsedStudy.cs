@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Client.JobFiles;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;
 

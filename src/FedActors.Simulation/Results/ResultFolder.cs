@@ -1,15 +1,20 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
+using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Results;
 

@@ -1,5 +1,5 @@
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Client.JobFiles;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Actors.Tests.Configuration;
 

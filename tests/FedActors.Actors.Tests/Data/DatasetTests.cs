@@ -1,11 +1,13 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Data;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Actors.Tests.Data;
 

@@ -1,10 +1,10 @@
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Data;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 using NUnit.Framework.Constraints;
 
 namespace FedActors.Actors.Tests.Data;

@@ -1,8 +1,10 @@
 using System.Runtime.Versioning;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Data;
+using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Actors.Tests.Data;
 

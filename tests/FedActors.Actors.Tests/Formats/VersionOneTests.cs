@@ -1,6 +1,6 @@
-using FedActors.Actors.Backups;
-using FedActors.Actors.Site;
-using FedActors.Core.Faults;
+using FedActors.Hospital.Records;
+using FedActors.Node.Backups;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Actors.Tests.Formats;
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
-using FedActors.Actors.Transport;
 using FedActors.Core.Studies;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Actors.Tests.Operations;
 

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.Versioning;
-using FedActors.Actors.Operations;
-using FedActors.Actors.Membership;
-using FedActors.Actors.Site;
 using FedActors.Core.Privacy;
 using FedActors.Data;
+using FedActors.Hospital.Records;
+using FedActors.Node.Monitoring;
+using FedActors.Runtime.Membership;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,10 +1,11 @@
 using Akka.Actor;
-using FedActors.Actors.Operations;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
+using FedActors.Hub.Api;
+using FedActors.Hub.Cluster;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
 

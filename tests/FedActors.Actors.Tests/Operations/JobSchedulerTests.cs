@@ -1,13 +1,16 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Actors.Operations;
-using FedActors.Actors.Site;
-using FedActors.Actors.Transport;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Operations;

@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Actors.Operations;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Operations;

@@ -1,10 +1,13 @@
 using System.Text.Json;
 using Akka.Actor;
-using FedActors.Actors.Operations.Palette;
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Operations;

@@ -1,9 +1,10 @@
-using FedActors.Actors.Api;
-using FedActors.Actors.Operations.Palette;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Api;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Actors.Tests.Operations;
 

@@ -1,10 +1,15 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Operations.Palette;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Actors.Tests.Operations;
 

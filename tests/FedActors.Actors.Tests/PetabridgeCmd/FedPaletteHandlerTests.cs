@@ -1,12 +1,17 @@
 using Akka.Actor;
-using FedActors.Actors.Operations.Palette;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Api;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
 using FedActors.PetabridgeCmd;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using Petabridge.Cmd;
 using Host = Petabridge.Cmd.Host.PetabridgeCmd;
 

@@ -1,19 +1,23 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
 using FedActors.Analyses;
-using FedActors.Core.Approvals;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
-using static FedActors.Core.Studies.StudyProtocol;
+using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Actors.Tests.Site;
 

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Actors.Storage;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Actors.Tests.Storage;
 

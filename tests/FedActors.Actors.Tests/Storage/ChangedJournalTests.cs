@@ -2,13 +2,12 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Operations;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Storage;
@@ -92,7 +91,12 @@ public sealed class ChangedJournalTests
             var hub = new HubServices(hospitals, Nobody.Instance, new(), TimeProvider.System, Nobody.Instance, null);
             var scheduler = system.ActorOf(JobScheduler.Props(hub, hospitals));
             foreach (var (number, reason) in more.Index())
+<<<<<<< ours
                 await scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Suspend($"{members[number]}", reason), Patience);
+=======
+                await scheduler.Ask<Scheduling.Accepted>(
+                    new Scheduling.Suspend($"{members[number]}", reason), Patience);
+>>>>>>> theirs
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
                 .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);

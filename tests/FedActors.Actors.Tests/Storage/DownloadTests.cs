@@ -1,5 +1,5 @@
-using FedActors.Actors.Storage;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Connection;
+using FedActors.Protocol.Identity;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Storage;

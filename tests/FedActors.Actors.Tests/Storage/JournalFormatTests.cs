@@ -1,5 +1,7 @@
-using FedActors.Actors.Storage;
 using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 using FedActors.Simulation;
 using Microsoft.Data.Sqlite;
 

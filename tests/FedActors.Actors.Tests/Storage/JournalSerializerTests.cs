@@ -1,18 +1,21 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
-using FedActors.Actors.Storage;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
-using Dropout = FedActors.Dropout;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
+using Dropout = FedActors.Protocol.Messages.Dropout;
 
 namespace FedActors.Actors.Tests.Storage;
 

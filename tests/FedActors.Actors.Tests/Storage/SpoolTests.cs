@@ -1,6 +1,5 @@
-using FedActors.Actors.Storage;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Actors.Tests.Storage;
 

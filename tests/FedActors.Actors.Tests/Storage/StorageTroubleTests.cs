@@ -1,10 +1,13 @@
 using Akka.Actor;
 using Akka.Pattern;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Actors.Tests.Storage;

@@ -1,4 +1,4 @@
-using FedActors.Actors.Storage;
+using FedActors.Hub.Gateway;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Storage;

@@ -1,10 +1,11 @@
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Cluster;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Transport;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Transport;

@@ -1,4 +1,4 @@
-using FedActors.Actors.Transport;
+using FedActors.Hub.Gateway;
 
 namespace FedActors.Actors.Tests.Transport;
 

@@ -1,13 +1,15 @@
 using System.Reflection;
 using System.Runtime.Serialization;
 using CsCheck;
-using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Cluster;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Transport;
 using Hyperion;
-using static FedActors.Core.Rounds.SupervisionProtocol;
+using static FedActors.Hub.Adding.SupervisionProtocol;
 
 namespace FedActors.Actors.Tests.Transport;
 

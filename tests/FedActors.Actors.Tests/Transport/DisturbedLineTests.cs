@@ -1,14 +1,17 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Connection;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 using FedActors.Simulation;
 
 namespace FedActors.Actors.Tests.Transport;

@@ -1,13 +1,15 @@
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Connection;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Hocon;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Actors.Tests.Transport;
 

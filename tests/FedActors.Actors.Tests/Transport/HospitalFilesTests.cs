@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Transport;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Actors.Tests.Transport;
 

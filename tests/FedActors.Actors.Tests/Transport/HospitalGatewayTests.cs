@@ -1,11 +1,13 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Transport;
 using FedActors.Simulation;
-using static FedActors.Actors.Transport.SessionProtocol;
+using static FedActors.Runtime.Transport.SessionProtocol;
 
 namespace FedActors.Actors.Tests.Transport;
 

@@ -1,15 +1,22 @@
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Transport;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Connection;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Transport;
 using FedActors.Simulation;
-using static FedActors.Actors.Transport.SessionProtocol;
+using static FedActors.Runtime.Transport.SessionProtocol;
 
 namespace FedActors.Actors.Tests.Transport;
 

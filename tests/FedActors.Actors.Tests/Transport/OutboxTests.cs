@@ -1,7 +1,8 @@
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Actors.Tests.Transport;
 

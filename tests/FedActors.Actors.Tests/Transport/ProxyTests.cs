@@ -2,11 +2,12 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Transport;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Connection;
 using FedActors.Hosting;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Actors.Tests.Transport;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
+using FedActors.Hub.Gateway;
+using FedActors.Protocol.Identity;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Actors.Tests.Transport;

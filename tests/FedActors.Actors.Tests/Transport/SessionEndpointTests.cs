@@ -1,7 +1,7 @@
 using CsCheck;
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
-using FedActors.Core.Numerics;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Actors.Tests.Transport;
 

@@ -2,11 +2,13 @@ using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using CsCheck;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Transport;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Transport;
 using Google.Protobuf;
 
 namespace FedActors.Actors.Tests.Transport;

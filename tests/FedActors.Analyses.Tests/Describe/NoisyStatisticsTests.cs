@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 using CsCheck;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Tests.Describe;

@@ -1,5 +1,5 @@
 using CsCheck;
-using FedActors.Core.Evaluation;
+using FedActors.Analyses.Evaluation;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 

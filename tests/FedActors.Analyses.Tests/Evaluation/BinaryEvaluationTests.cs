@@ -1,7 +1,6 @@
 using CsCheck;
 using FedActors.Analyses.Evaluation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 

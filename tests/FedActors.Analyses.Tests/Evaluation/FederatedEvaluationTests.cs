@@ -2,10 +2,9 @@ using CsCheck;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 

@@ -1,6 +1,5 @@
 using CsCheck;
 using FedActors.Analyses.Evaluation;
-using FedActors.Core.Evaluation;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 

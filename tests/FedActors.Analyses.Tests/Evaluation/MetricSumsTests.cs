@@ -1,8 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using CsCheck;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Evaluation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 

@@ -2,9 +2,10 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Export;
 

@@ -2,8 +2,10 @@ using CsCheck;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Tests.Formulas;
 

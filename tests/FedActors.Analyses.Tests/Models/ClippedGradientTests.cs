@@ -1,9 +1,9 @@
 using System.Numerics.Tensors;
 using CsCheck;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Tests.Models;

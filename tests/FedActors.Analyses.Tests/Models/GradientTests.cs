@@ -1,8 +1,8 @@
 using CsCheck;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Tests.Models;

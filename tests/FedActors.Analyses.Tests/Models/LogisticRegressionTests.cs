@@ -1,6 +1,7 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tests.Models;
 

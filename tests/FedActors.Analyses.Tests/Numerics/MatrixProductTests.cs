@@ -1,8 +1,9 @@
 using System.Runtime.Intrinsics;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 using MathNet.Numerics.LinearAlgebra;
 
 namespace FedActors.Analyses.Tests.Numerics;

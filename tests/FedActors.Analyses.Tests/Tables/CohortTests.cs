@@ -1,7 +1,8 @@
 using CsCheck;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Tables;
 

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Tables;
 

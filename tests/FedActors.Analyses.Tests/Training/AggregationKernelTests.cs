@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using FedActors.Core.Aggregation;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,6 +1,6 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,9 +1,10 @@
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Training;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Training;
 

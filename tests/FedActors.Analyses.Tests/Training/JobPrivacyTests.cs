@@ -1,7 +1,8 @@
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Training;
 

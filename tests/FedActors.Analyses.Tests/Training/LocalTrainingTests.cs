@@ -1,11 +1,9 @@
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,5 +1,7 @@
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Training;
 

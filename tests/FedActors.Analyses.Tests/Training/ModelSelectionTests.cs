@@ -1,5 +1,4 @@
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,3 +1,6 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Numerics;

@@ -1,5 +1,5 @@
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,11 +1,11 @@
 using CsCheck;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
 using CsCheck;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,10 +1,12 @@
-using FedActors.Core.Aggregation;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Analyses.Tests.Training;

@@ -1,6 +1,6 @@
 using CsCheck;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -1,10 +1,9 @@
-using FedActors.Actors.Configuration;
-using FedActors.Core.Aggregation;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
-using FedActors.Simulation;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Tests.JobFiles;
 

@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Tests.JobFiles;
 

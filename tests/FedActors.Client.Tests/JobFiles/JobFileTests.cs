@@ -1,6 +1,6 @@
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Tests.JobFiles;
 

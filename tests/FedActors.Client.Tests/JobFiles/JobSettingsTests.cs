@@ -1,5 +1,6 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Client.Tests.JobFiles;
 

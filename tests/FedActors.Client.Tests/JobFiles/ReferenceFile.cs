@@ -1,6 +1,9 @@
 using System.Collections;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Client.Tests.JobFiles;
 

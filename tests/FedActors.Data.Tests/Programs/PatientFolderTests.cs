@@ -1,10 +1,14 @@
 using System.IO.Compression;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
 using FedActors.Data.Drafting;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Tests.Programs;
 

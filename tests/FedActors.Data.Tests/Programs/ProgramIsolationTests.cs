@@ -1,10 +1,12 @@
 using System.Runtime.InteropServices;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Data.Faults;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Data.Tests.Programs;

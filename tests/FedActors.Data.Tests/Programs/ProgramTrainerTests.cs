@@ -5,12 +5,14 @@ using System.Net.Sockets;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Data.Tests.Programs;

@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
 using DuckDB.NET.Data;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Tests.Queries;
 

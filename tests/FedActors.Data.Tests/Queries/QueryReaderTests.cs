@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Tests.Queries;
 

@@ -1,7 +1,9 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Tests.Queries;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Actors.Storage;
+using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Playwright;
 

@@ -1,4 +1,5 @@
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.TestKit.Reference;
 

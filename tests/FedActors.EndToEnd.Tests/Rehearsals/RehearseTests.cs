@@ -4,8 +4,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Site;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Records;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;

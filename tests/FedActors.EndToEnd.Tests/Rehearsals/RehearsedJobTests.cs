@@ -1,9 +1,15 @@
-using FedActors.Actors.Configuration;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
+using FedActors.Data;
+using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation;
+using FedActors.Simulation.Faults;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
-using FedActors.Actors.Membership;
+using FedActors.Runtime.Membership;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

@@ -2,14 +2,17 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
-using FedActors.Actors.Configuration;
-using FedActors.Actors.Site;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.EndToEnd.Tests.Resilience;
-using FedActors.Officer;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Soak;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Hospital;
+using FedActors.Hospital.Agent;
 
 namespace FedActors.Hospital.Tests.Agent;
 

@@ -1,6 +1,7 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Tests.Agent;
 

@@ -1,10 +1,12 @@
 using System.Runtime.Versioning;
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Actors.Tests.Storage;
-using FedActors.Core.Identity;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Tests.Records;
 

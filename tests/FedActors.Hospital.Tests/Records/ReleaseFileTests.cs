@@ -1,8 +1,8 @@
-using FedActors.Actors.Site;
-using FedActors.Actors.Storage;
-using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Hospital.Tests.Records;
 

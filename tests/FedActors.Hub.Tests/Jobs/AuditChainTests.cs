@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Tests.Jobs;
 

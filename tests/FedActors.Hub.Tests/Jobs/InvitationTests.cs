@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using CsCheck;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Jobs;
 

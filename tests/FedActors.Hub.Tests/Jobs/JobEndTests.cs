@@ -1,7 +1,13 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
+using FedActors.Core.Settings;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Jobs;
 

@@ -1,6 +1,8 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
 using FedActors.Core.Studies;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
 

@@ -1,10 +1,10 @@
-using FedActors.Actors.Configuration;
-using FedActors.Analyses;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
 using FedActors.Core.Studies;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
 

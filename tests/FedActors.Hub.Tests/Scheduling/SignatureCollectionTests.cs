@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Rounds;
 using FedActors.Core.Studies;
-using FedActors.Core.Tests.Simulator;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
 

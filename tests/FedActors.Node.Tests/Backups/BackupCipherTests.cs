@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using FedActors.Actors.Backups;
-using FedActors.Core.Faults;
+using FedActors.Node.Backups;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests.Backups;
 

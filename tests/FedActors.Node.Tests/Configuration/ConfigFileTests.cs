@@ -1,5 +1,6 @@
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests.Configuration;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using FedActors.Consoles;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Consoles;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;

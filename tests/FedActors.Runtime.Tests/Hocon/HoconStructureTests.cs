@@ -1,6 +1,7 @@
 using Akka.Configuration.Hocon;
-using FedActors.Actors.Configuration;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Runtime.Tests.Hocon;
 

@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Actors.Membership;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Runtime.Tests.Membership;

@@ -1,5 +1,5 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests.Checks;
 

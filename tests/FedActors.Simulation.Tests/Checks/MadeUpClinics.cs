@@ -1,7 +1,7 @@
-using FedActors.Actors.Configuration;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
-using FedActors.Core.Studies;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Results;
 
 namespace FedActors.Simulation.Tests.Checks;
 

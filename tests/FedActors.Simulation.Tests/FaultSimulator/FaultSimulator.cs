@@ -1,10 +1,14 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
 using FedActors.Core.Studies;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
-using FedActors.Core.Approvals;
-using FedActors.Core.Faults;
-using FedActors.Core.Hub;
-using FedActors.Core.Jobs;
-using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Analyses.Training;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

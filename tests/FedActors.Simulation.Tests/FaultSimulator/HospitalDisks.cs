@@ -1,6 +1,8 @@
-using FedActors.Core.Hospital;
-using FedActors.Core.Identity;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

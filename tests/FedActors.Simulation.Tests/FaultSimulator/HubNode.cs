@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Machines;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -1,18 +1,26 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using FedActors.Core.Approvals;
+using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Hospital;
-using FedActors.Core.Hub;
-using FedActors.Core.Identity;
-using FedActors.Core.Jobs;
-using FedActors.Core.Machines;
 using FedActors.Core.Privacy;
-using FedActors.Core.Rounds;
-using FedActors.Core.SecureAggregation;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using static FedActors.Core.SecureAggregation.SecureAggregationProtocol;
+using FedActors.Data.Queries;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Machines;
-using FedActors.Core.SecureAggregation;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

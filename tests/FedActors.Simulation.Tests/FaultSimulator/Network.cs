@@ -1,5 +1,6 @@
-using FedActors.Core.Identity;
-using FedActors.Core.Rounds;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

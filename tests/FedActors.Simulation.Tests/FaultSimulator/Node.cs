@@ -1,5 +1,3 @@
-using FedActors.Core.Machines;
-
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>One process. It loses its memory when it is killed, and starts again from its disk.</summary>

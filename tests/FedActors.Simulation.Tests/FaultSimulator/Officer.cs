@@ -1,7 +1,9 @@
-using FedActors.Core.Approvals;
 using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Core.Studies;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -1,5 +1,5 @@
-using FedActors.Core.Hub;
-using FedActors.Core.Rounds;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

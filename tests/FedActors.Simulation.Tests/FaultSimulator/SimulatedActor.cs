@@ -1,4 +1,4 @@
-using FedActors.Core.Machines;
+using FedActors.Protocol.Machines;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

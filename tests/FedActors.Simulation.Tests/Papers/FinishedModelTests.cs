@@ -1,5 +1,8 @@
+using FedActors.Analyses.Faults;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests.Papers;
 

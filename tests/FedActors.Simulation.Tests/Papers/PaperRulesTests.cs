@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Papers;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.Simulation.Tests.Papers;
 

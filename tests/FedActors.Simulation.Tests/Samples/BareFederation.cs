@@ -3,9 +3,6 @@ using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -3,8 +3,7 @@ using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,6 +1,5 @@
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;
 

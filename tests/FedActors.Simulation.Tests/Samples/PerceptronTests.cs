@@ -2,7 +2,7 @@ using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Simulation.Tests.Samples;

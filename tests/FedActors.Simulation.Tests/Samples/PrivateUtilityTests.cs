@@ -1,13 +1,11 @@
 using System.Runtime.InteropServices;
-using FedActors.Actors.Configuration;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Aggregation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
-using FedActors.Core.Numerics;
-using FedActors.Core.Rounds;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.TestKit;
 

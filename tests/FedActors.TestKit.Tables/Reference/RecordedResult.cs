@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Studies;
+using FedActors.Core.Results;
 
 namespace FedActors.TestKit.Reference;
 

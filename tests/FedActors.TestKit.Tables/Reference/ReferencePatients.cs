@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Training;
 
 namespace FedActors.TestKit;
 

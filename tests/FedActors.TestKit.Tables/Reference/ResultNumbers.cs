@@ -1,7 +1,6 @@
 using System.Text.Json;
-using FedActors.Core.Evaluation;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
-using FedActors.Reports;
 
 namespace FedActors.TestKit;
 
