@@ -110,16 +110,18 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    private static Answer Explain(Digest request, Fault fault) => fault.Number switch
+    private static Answer Explain(Digest request, Fault fault)
     {
         // The fault itself names a path at the hospital.
-        HospitalFaults.StudyBookUnusable =>
-            new Answer(request, Verdict.Pending, "This hospital cannot write its book of studies.", fault.Number),
+        if (fault.Number == HospitalFaults.StudyBookUnusable)
+            return new Answer(
+                request, Verdict.Pending, "This hospital cannot write its book of studies.", fault.Number);
+
         // A new members file may be on its way.
-        JobFaults.SignerUnknown or JobFaults.ApprovalPending =>
-            new Answer(request, Verdict.Pending, fault.What, fault.Number),
-        _ => new Answer(request, Verdict.Refused, $"{fault.What} {fault.Fix}", fault.Number),
-    };
+        if (fault.Number.IsAnyOf(JobFaults.SignerUnknown, JobFaults.ApprovalPending))
+            return new Answer(request, Verdict.Pending, fault.What, fault.Number);
+        return new Answer(request, Verdict.Refused, $"{fault.What} {fault.Fix}", fault.Number);
+    }
 
     private StudyEvent.StudyReceived? AdmitStudy(StudyBook book, SignedStudy study)
     {

@@ -91,12 +91,8 @@ public sealed class ChangedJournalTests
             var hub = new HubServices(hospitals, Nobody.Instance, new(), TimeProvider.System, Nobody.Instance, null);
             var scheduler = system.ActorOf(JobScheduler.Props(hub, hospitals));
             foreach (var (number, reason) in more.Index())
-<<<<<<< ours
-                await scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Suspend($"{members[number]}", reason), Patience);
-=======
                 await scheduler.Ask<Scheduling.Accepted>(
                     new Scheduling.Suspend($"{members[number]}", reason), Patience);
->>>>>>> theirs
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
                 .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);

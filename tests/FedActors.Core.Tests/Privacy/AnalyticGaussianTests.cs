@@ -55,9 +55,9 @@ public sealed class AnalyticGaussianTests
     [TestCase(double.NaN, 1e-6, "FA-6001")]
     [TestCase(1, 0, "FA-6002")]
     [TestCase(1, 1, "FA-6002")]
-    public void An_epsilon_or_delta_out_of_range_is_refused(double epsilon, double delta, FaultNumber number)
+    public void An_epsilon_or_delta_out_of_range_is_refused(double epsilon, double delta, string code)
     {
         var refused = Assert.Throws<FaultException>(() => AnalyticGaussian.Sigma(epsilon, delta))!;
-        Assert.That((refused.Faults.Single().Number, refused.ExitCode), Is.EqualTo((number, ExitCode.BadInput)));
+        Assert.That((refused.Faults.Single().Code, refused.ExitCode), Is.EqualTo((code, ExitCode.BadInput)));
     }
 }
