@@ -69,7 +69,8 @@ public sealed class ModelTestTests
             from other in Enumerable.Range(0, Rows)
             where truth.Labels[first] == 1 && (entries is null || entries[other] < times[first])
             where times[other] > times[first] || (times[other] == times[first] && truth.Labels[other] == 0)
-            select (First: first, Other: other, Right: (1 + Math.Sign(hazards[first] - hazards[other])) / 2.0)).ToList();
+            let right = (1 + Math.Sign(hazards[first] - hazards[other])) / 2.0
+            select (First: first, Other: other, Right: right)).ToList();
         var index = pairs.Average(pair => pair.Right);
         var changes = new double[Rows];
         foreach (var (first, other, right) in pairs)

@@ -35,12 +35,15 @@ internal sealed record Grouping(string Key, params Variable[] Variables)
             var variable = Variables[place];
             var value = values[place][i];
             var first = cell * CountClasses(variable);
-            if (variable.HasLevels)
-                Add(i, place + 1, first + (int)Math.Max(0, value));
-            else if (variable.Spline is { } spline)
-                Add(i, place + 1, first + spline.InnerKnots.Count(knot => knot < value));
-            else
-                AddSides(value, side => Add(i, place + 1, first + side));
+            if (variable.HasLevels || variable.Spline is not null)
+            {
+                Add(i, place + 1, first + FindClass(variable, value));
+                return;
+            }
+            if (value != 1)
+                Add(i, place + 1, first + ColumnSizes.No);
+            if (value != 0)
+                Add(i, place + 1, first + ColumnSizes.Yes);
         }
     }
 
@@ -56,13 +59,12 @@ internal sealed record Grouping(string Key, params Variable[] Variables)
         return classes;
     }
 
-    private static void AddSides(double value, Action<int> add)
-    {
-        if (value != 1)
-            add(ColumnSizes.No);
-        if (value != 0)
-            add(ColumnSizes.Yes);
-    }
+    private static int FindClass(Variable variable, double value) =>
+        variable.HasLevels ? (int)Math.Max(0, value) : CountKnotsBelow(variable.Spline!, value);
+
+    // A method of its own, so that other variables allocate no closure for each row.
+    private static int CountKnotsBelow(NaturalSpline spline, double value) =>
+        spline.InnerKnots.Count(knot => knot < value);
 
     private static int CountClasses(Variable variable) =>
         variable.HasLevels ? variable.Value.Levels.Length : variable.Spline?.Columns ?? 2;

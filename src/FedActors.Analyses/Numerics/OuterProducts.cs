@@ -1,4 +1,5 @@
-using System.Numerics.Tensors;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Numerics;
@@ -20,7 +21,7 @@ internal static class OuterProducts
             if (x[k] == 0)
                 continue;
             var into = matrix.Slice(PackedUpper.RowStart(x.Length, k), x.Length - k);
-            TensorPrimitives.FusedMultiplyAdd(x[k..], weight * x[k], into, into);
+            AddMultiple(x[k..], weight * x[k], into);
         }
     }
 
@@ -43,5 +44,20 @@ internal static class OuterProducts
                 product[i] += matrix[PackedUpper.Locate(vector.Length, i, j)] * vector[j];
         }
         return product;
+    }
+
+    // The same bits as TensorPrimitives.FusedMultiplyAdd, whose checks take longer than these short rows.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void AddMultiple(ReadOnlySpan<double> x, double factor, Span<double> into)
+    {
+        var factors = Vector256.Create(factor);
+        var k = 0;
+        for (; k + Vector256<double>.Count <= x.Length; k += Vector256<double>.Count)
+        {
+            var sums = Vector256.Create<double>(into[k..]);
+            Vector256.FusedMultiplyAdd(Vector256.Create(x[k..]), factors, sums).CopyTo(into[k..]);
+        }
+        for (; k < x.Length; k++)
+            into[k] = Math.FusedMultiplyAdd(x[k], factor, into[k]);
     }
 }
