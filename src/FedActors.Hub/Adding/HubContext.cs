@@ -12,6 +12,9 @@ public sealed record HubContext(
     /// <summary>Returns an empty stream for updates that do not fit in memory. The caller disposes it.</summary>
     public Func<Stream> CreateScratch { get; init; } = () => new MemoryStream();
 
+    /// <summary>How long a job rests after its first failed attempt. Later pauses are longer.</summary>
+    public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>Returns whether another node of the hub can open secure sums now.</summary>
     public Func<bool> HasAggregatorNode { get; init; } = () => false;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Machines;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Adding;
@@ -10,14 +10,17 @@ namespace FedActors.Hub.Adding;
 /// <param name="Blobs">Stores models and running sums.</param>
 /// <param name="Models">A cache of the newest models.</param>
 /// <param name="Clock">The clock for events.</param>
-/// <param name="Evaluator">Evaluates models on held-out patients. Nobody if there is no such actor.</param>
-/// <param name="Identity">The hub's signing key and the roster. Null if no job uses secure sums.</param>
+/// <param name="Identity">The hub's signing key and the roster.</param>
+/// <param name="Analyses">Builds the analysis of a job. The hospitals must have the same.</param>
 public sealed record HubServices(
-    IHospitalDirectory Hospitals, IActorRef Blobs, ModelCaches Models, TimeProvider Clock, IActorRef Evaluator,
-    HubIdentity? Identity)
+    IHospitalDirectory Hospitals, IActorRef Blobs, ModelCaches Models, TimeProvider Clock, HubIdentity Identity,
+    AnalysisFactory Analyses)
 {
-    /// <summary>Builds the analysis of a job. The hospitals must have the same.</summary>
-    public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
+    /// <summary>Makes the machine that adds the vectors of one attempt.</summary>
+    public Func<HubContext, StateMachine> CreateAggregator { get; init; } = hub => new SecureSumMachine(hub);
+
+    /// <inheritdoc cref="HubContext.FirstPause"/>
+    public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Plugin id of the journal that the hub's actors write to; empty for the configured one.</summary>
     public string Journal { get; init; } = "";
@@ -35,10 +38,9 @@ public sealed record HubServices(
     public int MasksWorthMoving { get; init; } = 256;
 
     /// <summary>The part that machines may read.</summary>
-    public HubContext ToContext() => new(Hospitals, Models, Identity)
+    public HubContext ToContext() => new(Hospitals, Models, Identity, Analyses)
     {
-        Analyses = Analyses,
-        HasEvaluator = !Evaluator.IsNobody(),
+        FirstPause = FirstPause,
         CreateScratch = () => NamelessFile.Create(Folder),
         HasAggregatorNode = () => Aggregator() is not null,
         MasksWorthMoving = MasksWorthMoving,

@@ -4,7 +4,7 @@ using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
-using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

@@ -1,19 +1,9 @@
 using System.Collections.Immutable;
 using System.Data.Common;
+using FedActors.Runtime.Api;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Api;
-
-/// <summary>One command of one person.</summary>
-/// <param name="Object">The command's arguments.</param>
-/// <param name="Outcome"><c>accepted</c>, or <c>refused</c> with the fault's number. <c>begun</c> if the hub has not
-/// learned the outcome: the command may have taken effect.</param>
-public sealed record TrailEntry(
-    DateTimeOffset At, string Person, string Role, string Command, string Object, string Outcome)
-{
-    /// <summary>Identifies the entry.</summary>
-    public string Id { get; init; } = $"{Guid.NewGuid():N}";
-}
 
 /// <summary>
 /// Who did what, in the hub's database. Every node of the hub writes here, whether it leads or not. Each method blocks,

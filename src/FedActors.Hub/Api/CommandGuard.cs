@@ -9,6 +9,7 @@ using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Hub.Api;

@@ -3,6 +3,7 @@ using FedActors.Hub.Jobs;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using static FedActors.Runtime.Api.RoundGrid;
 
 namespace FedActors.Hub.Api;
@@ -59,12 +60,14 @@ public static class GridReport
     {
         var sound = rounds.Where(round => round.Failed == 0);
         yield return Thin("Training loss", sound.Select(round => (double[])[round.Iteration, round.Loss]));
-        var tested = rounds.Where(round => round.ByHospitals is not null).ToList();
-        if (tested.Count == 0 || tested[0].ByHospitals!.ListLeading() is not [var metric, ..])
+        var tested = rounds.Where(round => FindTest(round) is not null).ToList();
+        if (tested.Count == 0)
             yield break;
-        yield return Thin($"{MetricInfo.Of(metric).Name} at the hospitals",
-            tested.Select(round => (double[])[round.Iteration - 1, round.ByHospitals!.Of(metric)]));
+        yield return Thin($"{FindTest(tested[0])!.Name} at the hospitals",
+            tested.Select(round => (double[])[round.Iteration - 1, FindTest(round)!.Value]));
     }
+
+    private static RoundFigure? FindTest(RoundRecord round) => round.FindFigure(RoundFigure.ByHospitals);
 
     private static Curve Thin(string name, IEnumerable<double[]> points)
     {

@@ -1,15 +1,15 @@
 using System.Globalization;
-using FedActors.Core.Faults;
-using FedActors.Core.Settings;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
-using static FedActors.Hub.Api.OperatorRequest;
 using static FedActors.Hub.Api.Replies;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -46,16 +46,14 @@ public static class JobCommands
             reader.Read(own, submit.Job, submit.Where);
     }
 
-    // A job that cannot be trained fails within a moment. Wait that long, so that the submitter sees the reason.
+    // A job that cannot run fails within a moment. Wait that long, so that the submitter sees the reason.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
     {
         for (var look = 0; look < 4; look++)
         {
             var job = await hub.JobAsync(name, cancel);
-            if (job.Stage == JobStage.Failed)
-                throw new FaultException(Describe(job, "").ChooseExitCode(), new Fault(JobFaults.JobFailed,
-                    $"Job '{name}' was accepted and failed at once: {job.Job.Reason}", name,
-                    "Correct the cause. Then submit the job again, under another name if the message asks for one."));
+            if (job.Job.Fault is { } fault)
+                throw new FaultException(fault);
             if (job.Stage != JobStage.Waiting)
                 return;
             await Task.Delay(PollInterval, hub.Clock, cancel);
@@ -107,14 +105,12 @@ public static class JobCommands
         string Explain(SchedulerProtocol.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
-    private static string DescribeMethod(JobPlan plan)
+    private static string DescribeMethod(AnalysisRun run)
     {
-        if (plan.IsSum)
-            return $"Analysis: {plan.Analysis}";
-        if (plan.IsExactFit)
-            return "An exact fit, with all of its hospitals in each round";
-        return $"{plan.LastRound} rounds of {Names.Of(plan.Training.Algorithm)}, at least {plan.Cohort.Minimum} "
-            + "hospitals in each";
+        var method = run.Limits.Method ?? run.Job.Settings.Analysis;
+        if (run.Limits.IsExact)
+            return $"Analysis: {method}, with all of its hospitals in each round";
+        return $"Analysis: {method}, with at least {run.Job.Cohort.Minimum} hospitals in each round";
     }
 
     internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
@@ -129,26 +125,21 @@ public static class JobCommands
         };
         if (reason.Length > 0)
             lines.Insert(1, reason);
-        if (job.Plan is { } plan)
-            lines.AddRange(
-            [
-                DescribeMethod(plan),
-                $"Secure sums: {(plan.SecureAggregation.Enabled ? "on" : "off: the hub can read every update")}",
-                $"Privacy: {Names.Of(plan.Privacy.Mode)}",
-                $"Plan hash {PlanHash.Of(plan)}",
-            ]);
+        if (job.Run is { } run)
+            lines.AddRange([DescribeMethod(run), $"Privacy: {Names.Of(run.Job.Privacy.Mode)}", $"Plan hash {run.Hash}"]);
         lines.Add(
             $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
         if (records.Committed.Any(record => record.Iteration > 0))
             lines.Add($"Newest model: {records.Committed[^1].Model}");
         var trained = RoundRecord.ListIterations(records.Committed);
         var result = await JobResults.DescribeAsync(hub, job, records.Committed, cancel);
-        var round = result?.KeptRound ?? trained.Length;
+        var kept = trained.LastOrDefault(record => $"{record.Model}" == result?.WeightsSha256);
+        var round = kept?.Iteration ?? trained.Length;
         if (round != trained.Length)
             lines.Add($"The job keeps the model of round {round}.");
-        var evaluation = result is { Metrics: not null }
-            ? RoundReport.Evaluation(result)
-            : trained.Take(round + 1).Select(RoundReport.Evaluation).LastOrDefault(text => text.Length > 0);
+        // A round tests the model that it starts from.
+        var tests = records.Committed.Where(record => record.Iteration <= round + 1).Select(RoundReport.Evaluation);
+        var evaluation = tests.LastOrDefault(text => text.Length > 0);
         if (evaluation is not null)
             lines.Add($"Tested by the hospitals: {evaluation}");
         var warnings = result?.Warnings ?? [];
@@ -168,7 +159,7 @@ public static class JobCommands
         OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
-        var jobs = view.Jobs.Where(job => job.Plan is not null).Select(DescribeGuarantee);
+        var jobs = view.Jobs.Where(job => job.Run is not null).Select(DescribeGuarantee);
         var ledgers = view.Ledgers.ListAll()
             .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));
         var listing = new PrivacyListing([.. jobs], [.. ledgers]);
@@ -177,16 +168,16 @@ public static class JobCommands
 
     private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job)
     {
-        var plan = job.Plan!;
-        return new(job.Job.Name, Word(job.Stage), Names.Of(plan.Privacy.Mode), Promise(plan), plan.SecureAggregation.Enabled);
+        var run = job.Run!;
+        return new(job.Job.Name, Word(job.Stage), Names.Of(run.Job.Privacy.Mode), Promise(run));
     }
 
     private static string WriteGuarantees(PrivacyListing listing)
     {
         if (listing.Jobs.IsEmpty)
             return "There is no job.";
-        var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise, job.SecureSums ? "on" : "off"]);
-        return TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB", "SECURE SUMS"], rows)
+        var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise]);
+        return TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
             + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.";
     }
 
@@ -200,12 +191,12 @@ public static class JobCommands
     }
 
     // The cost is rounded up, so the shown guarantee is never too strong.
-    private static string Promise(JobPlan plan)
+    private static string Promise(AnalysisRun run)
     {
-        if (plan.Privacy.Mode == PrivacyMode.Off)
+        if (!run.Job.HasNoise)
             return "none";
-        var promise = $"{JobPrivacy.AddUpCost(plan, JobPrivacy.Terms(plan))}";
-        if (plan.StartFrom is { } earlier)
+        var promise = $"{run.Price()}";
+        if (run.Job.Terms.EarlierJob is { } earlier)
             promise += $", plus all that the model of '{earlier}' reveals";
         return promise;
     }
@@ -219,15 +210,29 @@ public static class JobCommands
             SubmittedBy = job.Job.Signed.Author,
             Stage = Word(job.Stage),
             Reason = reason,
-            Code = job.Job.Number?.Code(),
-            Refused = job.Job.Number?.IsRefusal() == true,
+            Code = job.Job.Fault?.Code,
+            Refused = job.Job.Fault?.Number.IsRefusal() == true,
+            Fault = FindFault(job) is { } fault ? FailureReply.Reason.From(fault) : null,
             SubmittedAt = job.Job.SubmittedAt,
-            Rounds = job.Plan?.LastRound,
+            Rounds = CountRounds(job),
             Committed = job.Progress?.Committed,
             Since = job.Progress?.Since,
             SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
-            PlanHash = job.Plan is { } plan ? PlanHash.Of(plan).ToString() : null,
+            PlanHash = job.Run?.Hash.ToString(),
         };
+    }
+
+    /// <summary>The most rounds that improve the job's model; 0 if it has none, and null if the job is unknown.
+    /// </summary>
+    internal static int? CountRounds(SchedulerProtocol.JobView job) =>
+        job.Run is { } run ? run.Model?.Rounds ?? 0 : null;
+
+    private static Fault? FindFault(SchedulerProtocol.JobView job)
+    {
+        if (job.Stage != JobStage.Aborted)
+            return job.Job.Fault;
+        return new Fault(HubFaults.JobAborted, $"Job '{job.Job.Name}' was aborted: {job.Job.Reason}", "",
+            "To continue from its last committed round, submit the job again.");
     }
 
     internal static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();

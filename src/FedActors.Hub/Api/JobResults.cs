@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using System.Text;
-using FedActors.Core.Faults;
+using System.Text.Json.Nodes;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -12,7 +12,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
-using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
@@ -34,10 +34,10 @@ public static class JobResults
         if (!hub.Caller.MayReadResults)
             return null;
         var result = await hub.ResultAsync(job, cancel);
-        if (result is null && job.Plan is { } plan && rounds.Any(round => round.Iteration > 0))
-            result = RoundSummary.Complete(RoundSummary.Begin(plan, rounds).WithModel(job.Job.Prepare(plan)), rounds);
+        if (result is null && job.Run is { } run && rounds.Any(round => round.Iteration > 0))
+            result = Summarise(run, job.Job, rounds);
         // Only the hub knows how another job ended.
-        if (job.Plan?.StartFrom is { } name
+        if (job.Job.Signed.Job.Terms.EarlierJob is { } name
             && await hub.JobAsync(name, cancel) is { Stage: JobStage.Aborted or JobStage.Failed } earlier)
             return result?.Warn(HubFaults.JobNotDone,
                 $"This job starts from the model of job {name}, which is not done. "
@@ -55,15 +55,14 @@ public static class JobResults
         if (result is { Model: null, WeightsSha256: null })
             throw new FaultException(new Fault(HubFaults.NothingCommitted, $"Job '{name}' trains no model.", name,
                 "'job export' gives its result."));
-        var model = await hub.ModelAsync(job, cancel);
+        var model = await hub.ReadModelAsync(name, cancel);
         // While the job runs, the newest model may belong to a later round than the records above.
         if (job.Stage != JobStage.Done)
         {
             var rounds = (await hub.RecordsAsync(name, cancel)).Committed;
-            var round = rounds.Last(record => record.Iteration > 0 && record.Model == model.Hash);
-            result = WarnNotDone(result with { Plan = job.Job.Prepare(job.Plan!) }, job, round).WithWeights(model);
+            result = WarnNotDone(result, job, rounds.Last(round => round.Iteration > 0 && round.Model == model.Name));
         }
-        return new ExportedModel(result, job.Job.Prepare(job.Plan!).Model.Layout, model);
+        return new ExportedModel(result.ToBytes(), ImmutableCollectionsMarshal.AsArray(model.Bytes)!);
     }
 
     // The answer is result.json. It holds no weights.
@@ -98,9 +97,17 @@ public static class JobResults
         return new OperatorReply(document, string.Join('\n', lines));
     }
 
+    private static JobResult Summarise(AnalysisRun run, ScheduledJob job, ImmutableArray<RoundRecord> rounds)
+    {
+        var summary = new RoundSummary(run, run.Quorum, rounds);
+        // The description comes with the first round after the sums that decide the model's inputs.
+        var description = job.Description.Length > 0 ? job.Description : run.Model!.Description;
+        return summary.Complete(summary.Begin() with { Model = JsonNode.Parse(description)!.AsObject() });
+    }
+
     private static JobResult WarnNotDone(JobResult result, SchedulerProtocol.JobView job, RoundRecord round) =>
         (result with { WeightsSha256 = $"{round.Model}" }).Warn(HubFaults.JobNotDone,
-            $"The job is not done. This model is from round {round.Iteration} of {job.Plan!.LastRound}. "
+            $"The job is not done. This model is from round {round.Iteration} of {JobCommands.CountRounds(job)}. "
                 + $"Stage of the job: {JobCommands.Word(job.Stage)}.");
 
     private static async Task<JobResult> DescribeForExportAsync(

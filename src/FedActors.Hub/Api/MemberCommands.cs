@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Core.Faults;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
-using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

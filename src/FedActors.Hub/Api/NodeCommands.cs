@@ -3,8 +3,9 @@ using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Api;
-using static FedActors.Hub.Api.OperatorRequest;
+using FedActors.Runtime.Commands;
 using static FedActors.Hub.Api.Replies;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

@@ -1,12 +1,9 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Akka.Actor;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
-using FedActors.Core.VectorCodes;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Faults;
@@ -14,6 +11,8 @@ using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 
@@ -132,7 +131,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         if (Caller.MayReadResults)
             return records;
         var hidden = records.Committed.Select(round =>
-            round with { Loss = double.NaN, Metrics = null, ByHospitals = null, TotalWeight = 0 });
+            round with { Loss = double.NaN, Figures = [], TotalWeight = 0 });
         return records with { Committed = [.. hidden] };
     }
 
@@ -143,14 +142,6 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             return null;
         var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(job.Job.Name), cancel);
         return JobResult.Parse(found.Bytes.AsSpan());
-    }
-
-    /// <summary>The job's newest model. If the job is done, this is its final model.</summary>
-    public async Task<GlobalModel> ModelAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
-    {
-        var found = await ReadModelAsync(job.Job.Name, cancel);
-        var layout = job.Job.Prepare(job.Plan!).Model.Layout;
-        return GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name).As(layout);
     }
 
     /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
@@ -267,17 +258,21 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 "", "Restore the hub's database from a backup.")),
             BlobProtocol.Failed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
                 $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
-            SchedulerProtocol.Refused refused => throw new FaultException(refused.ExitCode, refused.Faults),
+            SchedulerProtocol.Refused refused => throw new FaultException(refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
         };
     }
 
-    private FaultException NotReady() => new(ExitCode.NotReady, Storage() is { } trouble
-        ? new Fault(JobFaults.HubNotReady, $"The hub does not answer. {trouble.What}", trouble.Where, trouble.Fix)
-        : new Fault(JobFaults.HubNotReady, "The hub does not answer.", "",
-            "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not "
-                + "help, read the hub's log."));
+    private FaultException NotReady()
+    {
+        if (Storage() is { } trouble)
+            return new FaultException(new Fault(
+                JobFaults.HubNotReady, $"The hub does not answer. {trouble.What}", trouble.Where, trouble.Fix));
+        return new FaultException(new Fault(JobFaults.HubNotReady, "The hub does not answer.", "",
+            "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not help, read "
+                + "the hub's log."));
+    }
 
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader

@@ -3,7 +3,8 @@ using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
-using static FedActors.Hub.Api.OperatorRequest;
+using FedActors.Runtime.Commands;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

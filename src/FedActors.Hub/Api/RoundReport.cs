@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
-using FedActors.Core.Results;
-using FedActors.Core.Studies;
+using System.Text.Json;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
@@ -126,35 +123,15 @@ public static class RoundReport
     /// round starts from.</summary>
     public static string Evaluation(RoundRecord record)
     {
-        if (record.ByHospitals is not { } metrics || Describe(metrics) is not { Length: > 0 } figures)
+        if (record.FindFigure(RoundFigure.ByHospitals) is not { } figure || !double.IsFinite(figure.Value))
             return "";
-        var model = record.Iteration == 1 ? "the start model" : $"the model of training round {record.Iteration - 1}";
-        if (metrics.Outcome != OutcomeKind.Nothing)
-            return $"{figures} of {model} on {metrics.N} records";
-        var some = metrics.Own.Any(own => own.Patients < metrics.N) ? "some of " : "";
-        return $"{figures} of {model} on {some}{metrics.N} patients";
-    }
-
-    /// <summary>The test of the final model, in a result that has metrics.</summary>
-    public static string Evaluation(JobResult result)
-    {
-        var (isHeldOut, patients) = result.Evaluation!;
-        if (result.Analysis != JobPlan.Train)
-            return $"{Describe(result.Metrics!)} on {patients} patients";
-        return $"{Describe(result.Metrics!)} of the final model on {patients} "
-            + (isHeldOut ? "held-out patients" : "training patients");
-    }
-
-    private static string Describe(Metrics metrics)
-    {
-        var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
-        return string.Join(", ", known.Select(metric =>
+        var model = record.Iteration switch
         {
-            var text = $"{MetricInfo.Of(metric).Name} {NumberText.Of(metrics.Of(metric), 4)}";
-            return metrics.FindOwn(metric)?.FindInterval() is var (low, high)
-                ? $"{text} ({NumberText.Of(low, 4)} to {NumberText.Of(high, 4)})"
-                : text;
-        }));
+            0 => "the final model",
+            1 => "the start model",
+            _ => $"the model of training round {record.Iteration - 1}",
+        };
+        return $"{figure.Name} {NumberText.Of(figure.Value, 4)} of {model}";
     }
 
     public static OperatorReply Show(RoundRecord record) => new(Document(record), string.Join('\n',
@@ -181,7 +158,7 @@ public static class RoundReport
         Dropped = [.. record.Dropped.Select(Document)],
         Loss = HasLoss(record) ? record.Loss : null,
         Failed = record.Failed,
-        ByHospitals = record.ByHospitals is { } metrics ? Document(metrics) : null,
+        ByHospitals = record.FindFigure(RoundFigure.ByHospitals) is { } test ? JsonElement.Parse(test.Details) : null,
         Records = record.TotalWeight,
         BytesUp = record.BytesUp,
         BytesDown = record.BytesDown,
@@ -204,20 +181,6 @@ public static class RoundReport
     private static OpenRound Document(JobProtocol.RoundStatus open) => new(
         open.Id.Round, open.Id.Attempt, open.Phase.ToString(), open.OpenedAt, open.Deadline,
         Replies.ListNames(open.Cohort), Replies.ListNames(open.Ready), [.. open.Dropped.Select(Document)]);
-
-    private static OrderedDictionary<string, object> Document(Metrics metrics)
-    {
-        var document = new OrderedDictionary<string, object>();
-        foreach (var metric in metrics.List().Where(metric => double.IsFinite(metrics.Of(metric))))
-        {
-            var key = metrics.NameKey(metric);
-            document[key] = metrics.Of(metric);
-            if (metrics.FindInterval(metric) is var (low, high))
-                document[$"{key}Interval"] = new[] { low, high };
-        }
-        document["n"] = metrics.N;
-        return document;
-    }
 
     private static DroppedHospital Document(Dropout drop) =>
         new(drop.Hospital.ToString(), drop.Phase.ToString(), drop.Reason.ToString(), drop.Detail);
@@ -303,14 +266,15 @@ public static class RoundReport
     private static string? LackOfHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
-        var (attached, cohort) = (view.Hospitals.Length - away.Length, job.Plan?.Cohort);
-        if (attached >= cohort?.Minimum && !cohort.Require.Any(away.Contains))
+        var attached = view.Hospitals.Length - away.Length;
+        var cohort = job.Job.Signed.Job.Terms.Cohort;
+        if (attached >= cohort.Minimum && !cohort.Require.Any(away.Contains))
             return null;
-        var required = cohort?.Require is { IsEmpty: false } named ? $" and {List(named)}" : "";
+        var required = cohort.Require.IsEmpty ? "" : $" and {List(cohort.Require)}";
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
-            + $"{cohort?.Minimum ?? 0}{required}."
+            + $"{cohort.Minimum}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
     }
@@ -321,12 +285,12 @@ public static class RoundReport
     /// </summary>
     public static string Progress(SchedulerProtocol.JobView job, DateTimeOffset now)
     {
-        if (job is not { Progress: { } progress, Plan: { IsSum: false } plan })
+        if (job is not { Progress: { } progress, Run: { Model.Rounds: > 0 and var rounds } run })
             return "";
         var each = progress.PerRound == TimeSpan.Zero ? "" : $", {Seconds(progress.PerRound)} a round";
         // An exact fit stops at convergence, far below its limit.
-        var ofAll = plan.IsExactFit ? "" : $" of {plan.LastRound}";
-        return job.Stage == JobStage.Running && progress.Committed < plan.LastRound
+        var ofAll = run.Limits.IsExact ? "" : $" of {rounds}";
+        return job.Stage == JobStage.Running && progress.Committed < rounds
             ? $"round {progress.Committed + 1}{ofAll} for {Seconds(now - progress.Since)}{each}"
             : $"{progress.Committed}{ofAll} rounds{each}";
     }

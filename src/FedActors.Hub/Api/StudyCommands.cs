@@ -7,9 +7,10 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;
-using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 

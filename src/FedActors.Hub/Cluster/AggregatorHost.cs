@@ -1,7 +1,6 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
@@ -144,9 +143,10 @@ public sealed class AggregatorHost : ReceiveActor
             {
                 _task = task;
                 _log.Info("Round {RoundId}: its sum is opened here", task.Id);
-                _aggregator = Context.ActorOf(SecureAggregator.Props(new HubServices(
-                    new Relay(Self), ActorRefs.Nobody, new ModelCaches(), TimeProvider.System, ActorRefs.Nobody,
-                    _identity)));
+                var services = new HubServices(
+                    new Relay(Self, task.Spec.Cohort), ActorRefs.Nobody, new ModelCaches(), TimeProvider.System,
+                    _identity, _ => throw new InvalidOperationException("A node that only adds vectors opens no job."));
+                _aggregator = Context.ActorOf(SecureAggregator.Props(services));
             }
             _aggregator.Tell(message);
         }
@@ -162,8 +162,10 @@ public sealed class AggregatorHost : ReceiveActor
         }
 
         /// <summary>Sends messages to hospitals through the leader. The leader reports absent hospitals.</summary>
-        private sealed class Relay(IActorRef seat) : IHospitalDirectory
+        private sealed class Relay(IActorRef seat, ImmutableArray<HospitalId> cohort) : IHospitalDirectory
         {
+            public ImmutableArray<HospitalId> Members => cohort;
+
             public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
             {
                 seat.Tell(new HospitalGateway.Say(hospital, message));

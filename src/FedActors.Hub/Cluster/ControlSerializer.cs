@@ -34,7 +34,7 @@ internal static class ControlSerializer
     public static ImmutableArray<Type> Types { get; } =
     [
         typeof(SessionDurable), typeof(SharesWanted), typeof(GiveUp), typeof(HospitalOut), typeof(SumRefused),
-        typeof(RoundId), typeof(HospitalId), typeof(DropReason), typeof(FaultNumber),
+        typeof(RoundId), typeof(HospitalId), typeof(DropReason), typeof(FaultNumber), typeof(ExitCode),
     ];
 
     // Hyperion applies the list only if unsafe types are disallowed.

@@ -2,9 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Pattern;
 using Akka.Persistence;
-using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Gateway;
@@ -50,14 +48,13 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
+    /// <param name="Analyses">As <see cref="HubServices.Analyses"/>.</param>
     public sealed record Settings(
-        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, TimeProvider Clock)
+        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, TimeProvider Clock,
+        AnalysisFactory Analyses)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
         public Func<RemoteNode?> Aggregator { get; init; } = () => null;
-
-        /// <inheritdoc cref="HubServices.Analyses"/>
-        public AnalysisFactory Analyses { get; init; } = TrainingRounds.Alone;
 
         /// <inheritdoc cref="HubServices.Folder"/>
         public string Folder { get; init; } = Path.GetTempPath();
@@ -223,18 +220,17 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         hospitals.Open(_settings.Gateway);
         _settings.Gateway.Tell(new HospitalGateway.Open(hospitals, models, nonce, claimed.Epoch));
         _blobs = Context.ActorOf(BlobStore.Props(claimed.Database), "blobs");
-        var services = new HubServices(hospitals, _blobs, models, clock, ActorRefs.Nobody, identity)
+        var services = new HubServices(hospitals, _blobs, models, clock, identity, _settings.Analyses)
         {
             Journal = JournalOf(claimed),
             Aggregator = _settings.Aggregator,
             Folder = _settings.Folder,
-            Analyses = _settings.Analyses,
         };
         // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers
         // from its events.
         _scheduler = Context.ActorOf(
             BackoffSupervisor.Props(Backoff.OnStop(
-                JobScheduler.Props(services, hospitals), "scheduler",
+                JobScheduler.Props(services), "scheduler",
                 TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), 0.2, maxNrOfRetries: -1)),
             "scheduler");
         Stash.UnstashAll();

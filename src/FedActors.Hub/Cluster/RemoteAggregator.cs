@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Numerics;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -75,7 +74,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     private void Attach(SessionProtocol.Challenge challenge)
     {
-        var key = _hub.Identity!.Key;
+        var key = _hub.Identity.Key;
         if (_end is not null || challenge.Hospital != AggregatorHost.LineName || challenge.Nonce != _nonce
             || !key.Public.Verifies(challenge.Statement(), challenge.Signature))
             return;
@@ -158,8 +157,8 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         foreach (var hospital in _survivors)
             _hub.Hospitals.TryTell(hospital, published, Self);
         _isOver = true;
-        var residues = published.Residues.AsMemory();
-        _supervisor.Tell(SecureSumMachine.Decode(_task, residues, _survivors.Length, Digest.Of(residues.Span)));
+        var hash = Digest.Of(published.Residues.AsSpan());
+        _supervisor.Tell(new SupervisionProtocol.SumOpened(_task.Id, published.Residues, hash, _survivors));
     }
 
     private void Tell(SupervisionProtocol.ISessionMessage said)

@@ -122,7 +122,7 @@ public sealed class HospitalFiles
     /// <summary>
     /// Passes a hospital's bytes on to the aggregator that requested them, as fast as the aggregator takes them.
     /// </summary>
-    /// <param name="name">As <see cref="NameUpload"/> says.</param>
+    /// <param name="name">As <see cref="RoundProtocol.UploadRequested.File"/>.</param>
     /// <param name="from">The first byte that the hospital is about to send.</param>
     /// <param name="body">The bytes from there to the end of the file.</param>
     /// <returns>Null if the whole file has arrived, or the byte from which the hospital must send instead. −1 if the
@@ -136,12 +136,6 @@ public sealed class HospitalFiles
             .FirstOrDefault(file => file?.Name == name);
         return file is null ? -1 : await file.TakeAsync(from, body, stop);
     }
-
-    /// <summary>The name under which a hospital sends a requested update. It differs from job to job, because two jobs
-    /// with plain sums can have the same update.</summary>
-    public static Digest NameUpload(RoundProtocol.UploadRequested request) => request.Session is null
-        ? new CanonicalWriter("FA/upload/v1").Text(request.Id.Job).Digest(request.File!.Value).Seal()
-        : request.File!.Value;
 
     private JobFiles OpenJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
 
@@ -174,7 +168,7 @@ public sealed class HospitalFiles
         private TaskCompletionSource? _more;
         private CancellationTokenSource? _transfer;
 
-        public Digest Name { get; } = NameUpload(first);
+        public Digest Name { get; } = first.File!.Value;
 
         /// <summary>Grants more bytes. False if the request is not the continuation of this transfer.</summary>
         public bool TryContinue(RoundProtocol.UploadRequested next, IActorRef requester)
@@ -218,9 +212,7 @@ public sealed class HospitalFiles
                     _received += length;
                     if (_received >= _granted)
                         _more = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                    aggregator.Tell(first.Session is { } session
-                        ? new MaskedChunk(session, hospital, (int)(offset / ChunkSize), bytes)
-                        : new RoundProtocol.UpdateChunk(first.Id, hospital, offset, total, first.File!.Value, bytes));
+                    aggregator.Tell(new MaskedChunk(first.Session!.Value, hospital, (int)(offset / ChunkSize), bytes));
                 }
                 offset += length;
             }

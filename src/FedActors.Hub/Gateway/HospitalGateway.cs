@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
 using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
-using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

@@ -8,7 +8,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
+using FedActors.Hub.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Membership;
@@ -41,12 +41,6 @@ namespace FedActors.Hub.Gateway;
 /// </summary>
 public sealed class HospitalPort : IAsyncDisposable
 {
-    /// <summary>Names the kind of message in a request or response.</summary>
-    public const string KindHeader = "Message";
-
-    /// <summary>In a response with status 409: the first byte that the hub misses.</summary>
-    public const string NextByteHeader = "Next-Byte";
-
     /// <summary>The most connections that have not shown a valid certificate yet. A thousand hospitals behind one proxy
     /// can connect at the same moment.</summary>
     public const int MostUnproven = 1024;
@@ -54,10 +48,6 @@ public sealed class HospitalPort : IAsyncDisposable
     /// <summary>The most connections of one hospital. It needs four: for messages and files, in both directions. Each
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
     public const int MostOfOneHospital = 16;
-
-    /// <summary>A hospital replaces each connection after this time. An open connection outlasts its certificate by at
-    /// most this time.</summary>
-    public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
 
     private const int LongestMessage = 1 << 17;
     private const int PieceBytes = 1 << 18;
@@ -342,7 +332,7 @@ public sealed class HospitalPort : IAsyncDisposable
     // that are already open.
     private Role? FindRole(Peer peer)
     {
-        if (_admission.Clock.GetUtcNow() > peer.ValidUntil + ConnectionLifetime)
+        if (_admission.Clock.GetUtcNow() > peer.ValidUntil + HubTls.ConnectionLifetime)
             return null;
         return _identity.Members.Find(peer.Name, peer.Key)?.Role;
     }
@@ -395,13 +385,13 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         using var bytes = new MemoryStream();
         await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
-        if (!WireSerializer.TryRead($"{context.Request.Headers[KindHeader]}", bytes.ToArray(), out var message, out _)
+        if (!WireSerializer.TryRead($"{context.Request.Headers[HubHeaders.Kind]}", bytes.ToArray(), out var message, out _)
             || message is not SessionProtocol.IQuestion question || question.Hospital != member.Hospital)
             return StatusCodes.Status400BadRequest;
         try
         {
             var answer = await _gateway.Ask<IWireMessage>(question, AnswerLimit, context.RequestAborted);
-            context.Response.Headers[KindHeader] = WireSerializer.ManifestOf(answer);
+            context.Response.Headers[HubHeaders.Kind] = WireSerializer.ManifestOf(answer);
             var body = WireSerializer.Write(answer);
             context.Response.ContentLength = body.Length;
             await context.Response.Body.WriteAsync(body, context.RequestAborted);
@@ -458,7 +448,7 @@ public sealed class HospitalPort : IAsyncDisposable
             case < 0:
                 return StatusCodes.Status404NotFound;
             case var next:
-                context.Response.Headers[NextByteHeader] = $"{next}";
+                context.Response.Headers[HubHeaders.NextByte] = $"{next}";
                 return StatusCodes.Status409Conflict;
         }
     }

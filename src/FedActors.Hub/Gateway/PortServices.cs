@@ -1,4 +1,5 @@
-using FedActors.Runtime.Membership;
+using FedActors.Hub.Api;
+using FedActors.Protocol.Identity;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -8,6 +9,6 @@ namespace FedActors.Hub.Gateway;
 /// <param name="Requests">Takes requests for the office.</param>
 /// <param name="AddServices">Adds the services that <paramref name="AnswerPeople"/> needs.</param>
 /// <param name="AnswerPeople">Builds the pipeline for people's commands. Each request has the feature
-/// <see cref="Core.Identity.Person"/>: a person who is a member now.</param>
+/// <see cref="Person"/>: a person who is a member now.</param>
 public sealed record PortServices(
     WaitingRequests Requests, Action<IServiceCollection> AddServices, Action<IApplicationBuilder> AnswerPeople);

@@ -27,13 +27,15 @@ public sealed class RemoteHospitals(
     public ImmutableArray<HospitalId> Members => members();
 
     /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
-    public ImmutableHashSet<HospitalId> Suspended { get; set; } = [];
+    public ImmutableHashSet<HospitalId> Suspended { get; private set; } = [];
 
     /// <summary>The files of the gateway; null until the gateway serves these hospitals.</summary>
     internal HospitalFiles? Files { get; set; }
 
     /// <summary>Set once, before the first round.</summary>
     public void Open(IActorRef gateway) => _gateway = gateway;
+
+    public void Suspend(ImmutableHashSet<HospitalId> hospitals) => Suspended = hospitals;
 
     /// <summary>The version of a hospital's software; empty if it has not connected yet.</summary>
     public string VersionOf(HospitalId hospital) => _versions.GetValueOrDefault(hospital, "");

@@ -7,15 +7,15 @@ using FedActors.Runtime.Actors;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// Runs one job: see <see cref="CoordinatorMachine"/>. Parent: JobScheduler at a hub, none in a simulation. Children:
-/// one RoundSupervisor at a time. Persistence id: <c>coordinator-{job}</c> at a hub, <c>coordinator</c> in a
-/// simulation.
+/// Runs one job: see <see cref="CoordinatorMachine"/>. Parent: JobScheduler. Children: one RoundSupervisor at a time.
+/// Persistence id: <c>coordinator-{job}</c>.
 /// </summary>
 public sealed class Coordinator : JournalingActor
 {
     private readonly HubServices _hub;
 
-    public Coordinator(HubServices hub, string id) : base(new CoordinatorMachine(hub.ToContext(), id), hub.Clock, hub)
+    public Coordinator(HubServices hub, string id)
+        : base(new CoordinatorMachine(hub.ToContext(), id), hub.Clock, new HubMachineHost(Context, hub))
     {
         _hub = hub;
         PersistenceId = id;
@@ -33,7 +33,7 @@ public sealed class Coordinator : JournalingActor
     {
         if (effect is CoordinatorMachine.StartSupervisor start)
         {
-            var hub = _hub with { Identity = _hub.Identity?.AtThisMoment() };
+            var hub = _hub with { Identity = _hub.Identity.AtThisMoment() };
             Host.Start(start.Child, RoundSupervisor.Props(start.Id, start.Rules, hub));
         }
         else

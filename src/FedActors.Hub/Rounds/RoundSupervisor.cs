@@ -23,7 +23,8 @@ public sealed class RoundSupervisor : JournalingActor
         : this(new SupervisorMachine(id, rules, hub.ToContext()), hub) =>
         PersistenceId = SupervisorMachine.NameJournal(id);
 
-    private RoundSupervisor(SupervisorMachine machine, HubServices hub) : base(machine, hub.Clock, hub)
+    private RoundSupervisor(SupervisorMachine machine, HubServices hub)
+        : base(machine, hub.Clock, new HubMachineHost(Context, hub))
     {
         _machine = machine;
         _hub = hub;
@@ -41,9 +42,6 @@ public sealed class RoundSupervisor : JournalingActor
     {
         switch (effect)
         {
-            case StartPlainAggregator start:
-                Host.Start(start.Child, PlainAggregator.Props(_hub, start.IsRobust));
-                break;
             case StartAggregator { MayBeRemote: true } start when _hub.Aggregator() is { } node:
                 Host.Start(start.Child, node.AggregatorOf(_hub, start.Task));
                 break;

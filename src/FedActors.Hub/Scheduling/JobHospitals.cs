@@ -5,6 +5,7 @@ using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Scheduling;
@@ -29,7 +30,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public Consent Consent => scheduler.Relay.GetConsent(Job);
 
     /// <summary>The study's hospitals that are still members.</summary>
-    public ImmutableArray<HospitalId> Members => Study.Plan.Hospitals.RemoveAll(one => !View.Members.Contains(one));
+    public ImmutableArray<HospitalId> Members => Study.Plan.Hospitals.RemoveAll(one => !HospitalSet.Holds(View.Members, one));
 
     private ScheduledJob Job => scheduler.State.Find(name)!;
 
@@ -47,7 +48,11 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public bool HaveAnswered() => ListAttached().All(Consent.Answers.ContainsKey);
 
     /// <summary>Why no round can open now; null if one can.</summary>
-    public Invitation.Blocked? FindObstacle() => InviteWithout(ExplainAbsence) as Invitation.Blocked;
+    public Invitation.Blocked? FindObstacle()
+    {
+        var consent = Consent;
+        return InviteWithout(one => View.ExplainAbsence(one) ?? consent.ExplainAbsence(one)) as Invitation.Blocked;
+    }
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
     /// if it can still begin.</summary>
@@ -91,9 +96,6 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         _authorKey = key;
         return null;
     }
-
-    private string? ExplainAbsence(HospitalId hospital) =>
-        View.ExplainAbsence(hospital) ?? Consent.ExplainAbsence(hospital);
 
     private Invitation InviteWithout(Func<HospitalId, string?> absence)
     {

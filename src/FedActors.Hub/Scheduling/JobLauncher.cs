@@ -37,7 +37,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private static readonly TimeSpan ConsentDue = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan NoticeDue = TimeSpan.FromSeconds(4);
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
     private readonly HashSet<HospitalId> _awaited = [];
@@ -49,7 +48,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private string? _delay;                                                     // why the job waits
     private DateTimeOffset? _blockedSince;                                      // for lack of hospitals
     private DateTimeOffset _restUntil;
-    private TimeSpan _pause = FirstPause;
+    private TimeSpan _pause = scheduler.Hub.FirstPause;
     private JobProgress? _progress;
 
     public string Name => name;
@@ -237,6 +236,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 _progress ??= JobProgress.Replay(records.Committed, Now);
                 break;
             case var _ when sender == _coordinator && _phase == Phase.Running:
+                Effects.Send(scheduler.Follower, report);
                 OnProgress(report);
                 break;
         }
@@ -258,12 +258,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void TryAgain(string reason)
     {
         Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _pause, reason);
+        Effects.Send(scheduler.Follower, new SchedulerProtocol.Stalled(name, reason));
         Rest();
         _delay = reason;
         _phase = Phase.Idle;
     }
 
-    public void Fail(FaultNumber number, string what) => End(JobStage.Failed, $"{number.Code()}: {what}", number);
+    public void Fail(Fault fault) => End(JobStage.Failed, $"{fault}", fault);
 
     private void OnProgress(JobProtocol.IJobMessage report)
     {
@@ -293,7 +294,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 Wait(waits.Reason);
                 break;
             case JobProtocol.JobRefused refused:
-                End(JobStage.Failed, refused.Reason);
+                Fail(new Fault(HubFaults.JobNameTaken, refused.Reason, "job.name", "Give the job another name."));
                 break;
             case JobProtocol.JobFailed failed:
                 OnFailed(failed.Fault);
@@ -306,7 +307,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private void OnCommitted(RoundRecord record)
     {
-        _pause = FirstPause;
+        _pause = scheduler.Hub.FirstPause;
         _progress = _progress?.After(record, Now);
         Effects.Add(new SchedulerMachine.CountAttempt(record));
         // The loss comes from patients, so only 'rounds list' shows it.
@@ -479,10 +480,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Loader.Load();
     }
 
-    private void Fail(Fault fault) => End(JobStage.Failed, $"{fault}", fault.Number);
-
-    private void End(
-        JobStage stage, string reason, FaultNumber? number = null, JobProtocol.JobFinished? finished = null)
+    private void End(JobStage stage, string reason, Fault? fault = null, JobProtocol.JobFinished? finished = null)
     {
         _phase = Phase.Idle;
         AnswerSubmitter(notice: null);
@@ -490,7 +488,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.CancelTimer(new AnswersDue(name));
         scheduler.End(new SchedulerEvent.JobEnded(Now, name, stage, reason)
         {
-            Number = number,
+            Fault = fault,
             Progress = _progress,
             Result = finished?.Stored,
             Model = finished?.Result.WeightsSha256 is null ? null : finished.Model,

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using FedActors.Hub.Adding;
-using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Storage;
@@ -15,21 +15,18 @@ namespace FedActors.Hub.Scheduling;
 public sealed class JobScheduler : JournalingActor
 {
     private readonly HubServices _hub;
-    private readonly RemoteHospitals _hospitals;
 
-    public JobScheduler(HubServices hub, RemoteHospitals hospitals)
-        : base(new SchedulerMachine(hub.ToContext(), FederationJob.Parse), hub.Clock, hub)
+    public JobScheduler(HubServices hub)
+        : base(new SchedulerMachine(hub.ToContext()), hub.Clock, new HubMachineHost(Context, hub))
     {
         _hub = hub;
-        _hospitals = hospitals;
         JournalPluginId = hub.Journal;
         SnapshotPluginId = DatabaseSnapshots.FindPlugin(Context.System);
     }
 
     public override string PersistenceId => "scheduler";
 
-    public static Props Props(HubServices hub, RemoteHospitals hospitals) =>
-        Akka.Actor.Props.Create<JobScheduler>(hub, hospitals);
+    public static Props Props(HubServices hub) => Akka.Actor.Props.Create<JobScheduler>(hub);
 
     protected override void CarryOut(Effect effect)
     {
@@ -43,7 +40,7 @@ public sealed class JobScheduler : JournalingActor
                 Host.Start(audit.Child, JournalAudit.Props(_hub.Journal, journal, Host.Find(audit.Asker)));
                 break;
             case SchedulerMachine.SetSuspended suspended:
-                _hospitals.Suspended = suspended.Hospitals;
+                _hub.Hospitals.Suspend(suspended.Hospitals);
                 break;
             case SchedulerMachine.CountAttempt { Committed: { } record }:
                 NodeMetrics.Count(record);

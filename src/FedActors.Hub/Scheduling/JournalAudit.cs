@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Persistence;
-using FedActors.Core.Faults;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
@@ -27,7 +26,7 @@ internal sealed class JournalAudit : ReceivePersistentActor
         {
             _asker.Tell(_links.Count > 0
                 ? new SchedulerProtocol.Audited([.. _links])
-                : Refused(ExitCode.NotReady, HubFaults.NothingCommitted, "The journal has no event yet.",
+                : Refused(HubFaults.NothingCommitted, "The journal has no event yet.",
                     "Try again after the job has started."));
             Context.Stop(Self);
         });
@@ -47,11 +46,11 @@ internal sealed class JournalAudit : ReceivePersistentActor
 
     // Akka stops the actor after this call.
     protected override void OnRecoveryFailure(Exception reason, object? message = null) => _asker.Tell(
-        Refused(ExitCode.VerificationFailed, HubFaults.JournalAltered,
+        Refused(HubFaults.JournalAltered,
             $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from the "
                 + $"events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));
 
-    private SchedulerProtocol.Refused Refused(ExitCode exitCode, FaultNumber number, string what, string fix) =>
-        new(exitCode, [new Fault(number, what, $"journal of {PersistenceId}", fix)]);
+    private SchedulerProtocol.Refused Refused(FaultNumber number, string what, string fix) =>
+        new([new Fault(number, what, $"journal of {PersistenceId}", fix)]);
 }

@@ -63,8 +63,8 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>The job is done, failed or aborted. Its committed rounds stay.</summary>
     public sealed record JobEnded(DateTimeOffset At, string Job, JobStage Stage, string Reason) : SchedulerEvent(At)
     {
-        /// <inheritdoc cref="ScheduledJob.Number"/>
-        public FaultNumber? Number { get; init; }
+        /// <summary>Why the job has failed; null if it has not.</summary>
+        public Fault? Fault { get; init; }
 
         /// <inheritdoc cref="ScheduledJob.Progress"/>
         public JobProgress? Progress { get; init; }

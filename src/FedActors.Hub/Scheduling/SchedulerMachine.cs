@@ -34,6 +34,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     private sealed record Look;
 
+    private sealed record EarlyLook;
+
     /// <summary>The most jobs that run at the same time. Each holds its model in the hub's memory, and its patients in
     /// each hospital's. Paused and waiting jobs do not count.</summary>
     public const int MostRunning = 32;
@@ -59,6 +61,9 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     internal SchedulerState State { get; private set; } = SchedulerState.Empty;
 
+    /// <summary>The sender of <see cref="SchedulerProtocol.Follow"/>.</summary>
+    internal Peer Follower { get; private set; } = Peer.Nobody;
+
     /// <summary>The hospitals' public numbers of patients, from their answers about ledgers.</summary>
     internal Dictionary<HospitalId, long> NominalPatients { get; } = [];
 
@@ -80,7 +85,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case Signal.WriteFailed failed:
                 Effects.Error("The scheduler's journal refused a write: {Reason}", failed.Reason);
                 break;
-            case Look:
+            case Look or EarlyLook:
                 BeginWaitingJobs();
                 break;
             case JobLauncher.AnswersDue due:
@@ -88,12 +93,14 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case WitnessProtocol.LedgersRemembered answer:
                 OnLedgersRemembered(answer);
+                LookEarly();
                 break;
             case StudyRelay.Poll:
                 Relay.OnPoll();
                 break;
             case StudyProtocol.Answered answered:
                 Relay.OnAnswered(answered);
+                LookEarly();
                 break;
             case StudyProtocol.DatasetsListed listed:
                 Relay.OnDatasets(listed);
@@ -140,6 +147,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case SchedulerProtocol.StartKept kept:
                 UseUpload(State.Find(kept.Job)!, sender);
+                LookEarly();
                 break;
             case SchedulerProtocol.Abort abort:
                 Abort(abort, sender);
@@ -168,6 +176,9 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case SchedulerProtocol.AuditWanted wanted:
                 Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
+                break;
+            case SchedulerProtocol.Follow:
+                Follower = sender;
                 break;
             case SchedulerProtocol.WhenEnded:
                 _awaitingEnd.Add(sender);
@@ -201,6 +212,14 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         return launcher;
     }
 
+    // A single job begins as soon as its hospitals have answered. Several jobs wait for the regular looks, which keep
+    // jobs with noise apart. Each answer restarts the timer, so many answers cause one look.
+    private void LookEarly()
+    {
+        if (_launchers.Count == 1 && !_launchers.GetAt(0).Value.IsActive)
+            Effects.StartTimer(new EarlyLook(), TimeSpan.Zero);
+    }
+
     private void BeginWaitingJobs()
     {
         var running = _launchers.Values.Count(launcher => launcher.IsActive);
@@ -230,7 +249,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         }
         catch (FaultException e)
         {
-            Refuse(sender, e.ExitCode, e.Faults);
+            Refuse(sender, e.Faults);
             return;
         }
         switch (State.DecidePropose(study, Now))
@@ -241,7 +260,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: false }
                 when new PersonQuota(State, study.Author, Now).Check(study.Plan) is { } full:
-                Refuse(sender, ExitCode.Refused, [full]);
+                Refuse(sender, full);
                 break;
             case Decision<SchedulerEvent>.Accepted { Events: var events }:
                 Record(events);
@@ -264,7 +283,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         }
         catch (FaultException e)
         {
-            Refuse(sender, e.ExitCode, e.Faults);
+            Refuse(sender, e.Faults);
             return;
         }
         var known = State.Find(submitted.Job);
@@ -279,7 +298,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case Decision<SchedulerEvent>.Accepted
                 when new PersonQuota(State, submit.Job.Author, Now).Check(submitted) is { } full:
-                Refuse(sender, ExitCode.Refused, [full]);
+                Refuse(sender, full);
                 break;
             case Decision<SchedulerEvent>.Accepted accepted:
                 Record(accepted.Events);
@@ -354,13 +373,11 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         return !events.IsEmpty;
     }
 
-    private void Refuse(Peer sender, Fault fault) => Refuse(sender, ExitCode.BadInput, [fault]);
-
-    private void Refuse(Peer sender, ExitCode exitCode, ImmutableArray<Fault> faults)
+    private void Refuse(Peer sender, params ImmutableArray<Fault> faults)
     {
         foreach (var fault in faults)
             Effects.Warn("Refused: {Fault}", fault);
-        Effects.Send(sender, new SchedulerProtocol.Refused(exitCode, faults));
+        Effects.Send(sender, new SchedulerProtocol.Refused(faults));
     }
 
     private SchedulerProtocol.View Describe()
@@ -447,6 +464,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         PruneStarts();
         DeleteStates([State.Find(ended.Job)!]);
         LogEnd(ended);
+        Effects.Send(Follower, ended);
         foreach (var follower in _launchers.Values.ToArray())
             follower.OnOtherEnded(ended);
         if (_launchers.Count == 0)

@@ -89,7 +89,7 @@ public static class SchedulerProtocol
     }
 
     /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
-    public sealed record Refused(ExitCode ExitCode, ImmutableArray<Fault> Faults);
+    public sealed record Refused(ImmutableArray<Fault> Faults);
 
     /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
     public sealed record ViewWanted;
@@ -154,6 +154,15 @@ public static class SchedulerProtocol
     /// Anyone → scheduler. Answered by <see cref="Ended"/> as soon as all jobs have ended.
     /// </summary>
     public sealed record WhenEnded;
+
+    /// <summary>Anyone → scheduler. From now on, the sender gets a copy of each report of a running job's coordinator,
+    /// each <see cref="Stalled"/>, and each <see cref="SchedulerEvent.JobEnded"/>. It replaces an earlier follower.
+    /// </summary>
+    public sealed record Follow;
+
+    /// <summary>Scheduler → follower. The job could not begin or go on, mostly because of the database. The scheduler
+    /// tries again after a pause.</summary>
+    public sealed record Stalled(string Job, string Reason);
 
     /// <summary>Scheduler → requester. How the last job ended.</summary>
     public sealed record Ended(JobStage Stage, string Reason);

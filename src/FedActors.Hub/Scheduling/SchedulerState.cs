@@ -57,8 +57,8 @@ public sealed record ScheduledJob(
     /// <summary>How often the job was submitted again.</summary>
     public int Repeats { get; init; }
 
-    /// <summary>The number of the fault that has ended the job; null unless the job has failed.</summary>
-    public FaultNumber? Number { get; init; }
+    /// <summary>Why the job has failed; null if it has not.</summary>
+    public Fault? Fault { get; init; }
 
     /// <summary>How far the job came before it ended; null if it has not ended, or if it did not run.</summary>
     public JobProgress? Progress { get; init; }
@@ -233,7 +233,7 @@ public sealed record SchedulerState
                 Reason = "",
                 IsToEnd = false,
                 IsPaused = false,
-                Number = null,
+                Fault = null,
                 Progress = null,
                 UploadBytes = e.UploadBytes,
                 Repeats = known.Repeats + 1,
@@ -301,7 +301,7 @@ public sealed record SchedulerState
         {
             Stage = end.Stage,
             Reason = end.Reason,
-            Number = end.Number,
+            Fault = end.Fault,
             Progress = end.Progress,
             Result = end.Result,
             Model = end.Model,

@@ -48,7 +48,9 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
         switch (answer)
         {
             case BlobProtocol.Found found when found.Name == _start && !Fits(found.Bytes.Length):
-                launcher.Fail(JobFaults.NoModelToStartFrom, "the weights to start from do not fit the job's model.");
+                launcher.Fail(new Fault(JobFaults.NoModelToStartFrom,
+                    "The weights to start from do not fit the job's model.", "job.model",
+                    "Give the job the model that these weights belong to, and another name."));
                 break;
             case BlobProtocol.Found found when found.Name == _start:
                 var weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(found.Bytes)!, found.Name);
@@ -59,7 +61,8 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
                 Load();
                 break;
             case BlobProtocol.Missing missing when missing.Name == _start:
-                launcher.Fail(FileFaults.BlobDamaged, "the model to start from is missing or damaged.");
+                launcher.Fail(new Fault(FileFaults.BlobDamaged, "The model to start from is missing or damaged.", "",
+                    "Restore the hub's database from a backup. Then submit the job again."));
                 break;
             case BlobProtocol.Failed failed when failed.Name == _start:
                 launcher.TryAgain($"The model to start from could not be read or kept: {failed.Reason}");
@@ -73,7 +76,8 @@ internal sealed class StartLoader(SchedulerMachine scheduler, JobLauncher launch
         if (rounds.Any(record => record.Iteration > 0))
             LoadWeights(rounds[^1].Model);
         else
-            launcher.Fail(JobFaults.NoModelToStartFrom, $"job {Terms.EarlierJob} has no model yet.");
+            launcher.Fail(new Fault(JobFaults.NoModelToStartFrom, $"Job {Terms.EarlierJob} has no model yet.",
+                "job.start-from", "Let that job commit a round of training. Then submit this job again."));
     }
 
     // An earlier job's model may end with the state of its strategy. Weights that the job names have no such state.

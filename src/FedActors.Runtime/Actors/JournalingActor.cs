@@ -23,17 +23,16 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     private long _snapshotAt;
     private bool _isRefused;
 
-    /// <param name="hub">Null at a hospital.</param>
-    protected JournalingActor(StateMachine machine, TimeProvider clock, HubServices? hub)
+    protected JournalingActor(StateMachine machine, TimeProvider clock, MachineHost host)
     {
         _machine = machine;
         _clock = clock;
-        Host = new MachineHost(Context, hub);
+        Host = host;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private protected MachineHost Host { get; }
+    protected MachineHost Host { get; }
 
     /// <summary>Carries out one effect. Override this for the machine's own effects.</summary>
     protected virtual void CarryOut(Effect effect) => Host.CarryOut(effect, Timers);
@@ -86,7 +85,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     {
         _storage.Begin(reason);
         // A journal whose server is away is not damaged.
-        if (_storage.Now is { Number: PeerFaults.DatabaseUnreachable } away)
+        if (_storage.Now is { } away && away.Number == PeerFaults.DatabaseUnreachable)
             Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
                 away.Code, PersistenceId, reason.Message);
         else
@@ -98,7 +97,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     /// <summary>The sequence number of the event at which a recovery failed. Akka has already counted an event that
     /// could be read but not applied. It has not counted an event that could not be read.</summary>
     /// <param name="message">The message that <see cref="OnRecoveryFailure"/> received.</param>
-    internal static long FindFailedEvent(long counted, object? message) => message is null ? counted + 1 : counted;
+    public static long FindFailedEvent(long counted, object? message) => message is null ? counted + 1 : counted;
 
     // Akka stops the actor after this call.
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)

@@ -7,8 +7,7 @@ namespace FedActors.Runtime.Actors;
 
 /// <summary>Connects a <see cref="StateMachine"/> to Akka: it names senders as peers, and carries out the effects that
 /// all machines share. Use it only within its actor.</summary>
-/// <param name="hub">Null at a hospital.</param>
-internal sealed class MachineHost(IActorContext context, HubServices? hub)
+public class MachineHost(IActorContext context)
 {
     private readonly ILoggingAdapter _log = context.GetLogger();
     private readonly Dictionary<Peer, IActorRef> _children = [];
@@ -57,26 +56,20 @@ internal sealed class MachineHost(IActorContext context, HubServices? hub)
     }
 
     /// <summary>The actor behind a peer. Nobody for a child that has stopped.</summary>
-    public IActorRef Find(Peer peer) => peer switch
+    public virtual IActorRef Find(Peer peer) => peer switch
     {
         Stranger stranger => stranger.Actor,
         _ when peer == Peer.Self => context.Self,
         _ when peer == Peer.Parent => context.Parent,
-        _ when peer == Peer.Blobs => hub!.Blobs,
-        _ when peer == Peer.Evaluator => hub!.Evaluator,
         _ => _children.GetValueOrDefault(peer, ActorRefs.Nobody),
     };
 
-    public void CarryOut(Effect effect, ITimerScheduler timers)
+    public virtual void CarryOut(Effect effect, ITimerScheduler timers)
     {
         switch (effect)
         {
             case Effect.Send send:
                 Find(send.To).Tell(send.Message, Find(send.ReplyTo));
-                break;
-            case Effect.TellHospital told:
-                if (!hub!.Hospitals.TryTell(told.Hospital, told.Message, context.Self))
-                    context.Self.Tell(new Signal.Undelivered(told.Hospital, told.Message));
                 break;
             case Effect.StartTimer { IsPeriodic: true } timer:
                 timers.StartPeriodicTimer(timer.Message, timer.Message, timer.After);

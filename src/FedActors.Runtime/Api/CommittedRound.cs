@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 
 namespace FedActors.Runtime.Api;
 
@@ -23,7 +24,7 @@ public sealed record CommittedRound : HubReply
     public required int Failed { get; init; }
 
     /// <summary>The hospitals' metrics by their keys. Each value is a number, or an interval of two numbers.</summary>
-    public required IReadOnlyDictionary<string, object>? ByHospitals { get; init; }
+    public required JsonElement? ByHospitals { get; init; }
 
     public required long Records { get; init; }
 

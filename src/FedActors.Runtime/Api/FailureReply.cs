@@ -9,21 +9,33 @@ public sealed record FailureReply(FailureReply.Failure Error)
 {
     public sealed record Failure(ImmutableArray<Reason> Faults, ExitCode ExitCode);
 
+    /// <summary>A <see cref="Fault"/> in a reply.</summary>
     /// <param name="Code">Such as <c>FA-7206</c>.</param>
-    public sealed record Reason(string Code, string What, string Where, string Fix);
-
-    public static FailureReply From(FaultException failure)
+    public sealed record Reason(string Code, string What, string Where, string Fix, ExitCode ExitCode)
     {
-        var reasons = failure.Faults.Select(fault => new Reason(fault.Code, fault.What, fault.Where, fault.Fix));
-        return new FailureReply(new Failure([.. reasons], failure.ExitCode));
+        public static Reason From(Fault fault) =>
+            new(fault.Code, fault.What, fault.Where, fault.Fix, fault.Number.ExitCode);
+
+        /// <exception cref="FormatException">The code is malformed.</exception>
+        public Fault ToFault()
+        {
+            var digits = Code.Replace("FA-", "", StringComparison.Ordinal);
+            var isNumber = int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var value);
+            var number = new FaultNumber(value, ExitCode);
+            if (!isNumber || !number.IsValid())
+                throw new FormatException("The reply names no valid fault.");
+            return new Fault(number, What, Where, Fix);
+        }
     }
 
-    /// <exception cref="FormatException">A code is malformed.</exception>
-    public FaultException ToException() => new(Error.ExitCode, Error.Faults.Select(ToFault));
+    public static FailureReply From(FaultException failure) =>
+        new(new Failure([.. failure.Faults.Select(Reason.From)], failure.ExitCode));
 
-    private static Fault ToFault(Reason reason)
+    /// <exception cref="FormatException">A code is malformed, or the reply has no fault.</exception>
+    public FaultException ToException()
     {
-        var number = int.Parse(reason.Code.Replace("FA-", "", StringComparison.Ordinal), CultureInfo.InvariantCulture);
-        return new Fault((FaultNumber)number, reason.What, reason.Where, reason.Fix);
+        if (Error.Faults.IsEmpty)
+            throw new FormatException("The reply names no fault.");
+        return new FaultException(Error.Faults.Select(reason => reason.ToFault()));
     }
 }

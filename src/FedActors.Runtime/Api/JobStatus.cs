@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Runtime.Api;
 
@@ -23,6 +22,10 @@ public record JobStatus : HubReply
 
     /// <summary>Whether a policy or a privacy budget has refused the job.</summary>
     public required bool Refused { get; init; }
+
+    /// <summary>Why the job has failed or was aborted, with the remedy and the exit code. Else null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public FailureReply.Reason? Fault { get; init; }
 
     public required DateTimeOffset SubmittedAt { get; init; }
 
@@ -54,9 +57,6 @@ public record JobStatus : HubReply
     /// <summary>When the job last made progress.</summary>
     [JsonIgnore]
     public DateTimeOffset MovedAt => Committed > 0 && Since > SubmittedAt ? Since.Value : SubmittedAt;
-
-    /// <summary>The exit code of a command that has waited for this job in vain.</summary>
-    public ExitCode ChooseExitCode() => Refused ? ExitCode.Refused : ExitCode.Failed;
 
     /// <summary>The reason, without the words that only repeat the job's name.</summary>
     public string Explain() => Reason.Replace($"Job {Name} waits: ", "", StringComparison.Ordinal);

@@ -59,7 +59,7 @@ public static class RuntimeFaults
     /// <remedy>Join with an invitation from this federation's office.</remedy>
     public static readonly FaultNumber CertificateUntrusted = new(7014, ExitCode.BadInput);
 
-    /// <summary>The certificate has expired or is not valid yet, according to this machine's clock.</summary>
+    /// <summary>The certificate has expired, according to this machine's clock.</summary>
     /// <remedy>First check the clock. If the office has already renewed the certificate, run <c>fedactors members
     /// import</c> with the newest file. Otherwise ask the office for a new invitation, and run <c>fedactors join</c> in
     /// the same folder. The key stays the same.</remedy>
@@ -142,6 +142,11 @@ public static class RuntimeFaults
     /// <remedy>Install the same version of FedActors on all nodes.</remedy>
     public static readonly FaultNumber PeerOfAnotherVersion = new(7042, ExitCode.BadInput);
 
+    /// <summary>The certificate is not valid yet, according to this machine's clock. After a boot, the clock can be
+    /// wrong for a moment.</summary>
+    /// <remedy>Set the clock, and start the node again. A service manager does that by itself.</remedy>
+    public static readonly FaultNumber CertificateNotYetValid = new(7043, ExitCode.NotReady);
+
     /// <summary><c>fedactors doctor</c> found less than 2 GiB of free disk space for the data folder. Below 200 MiB the
     /// node is not ready. <c>job list</c> and <c>rounds explain</c> also show this number if a job waits because the
     /// disk of the hub's database is full. So does the path <c>/readyz</c> of the management endpoint.</summary>
@@ -163,11 +168,11 @@ public static class RuntimeFaults
     /// <c>pg_hba.conf</c> has no entry for the user.</summary>
     /// <remedy>Write the user's password in <c>password-file</c>, and allow the user to connect from this machine in
     /// <c>pg_hba.conf</c>.</remedy>
-    public static readonly FaultNumber DatabaseLoginRefused = new(7131, ExitCode.CannotConnect);
+    public static readonly FaultNumber DatabaseLoginRefused = new(7131, ExitCode.BadInput);
 
     /// <summary>The server has no database with this name. A node creates its tables, but not its database.</summary>
     /// <remedy>Create the database with the node's user as its owner, or correct the name.</remedy>
-    public static readonly FaultNumber DatabaseMissing = new(7132, ExitCode.CannotConnect);
+    public static readonly FaultNumber DatabaseMissing = new(7132, ExitCode.BadInput);
 
     /// <summary>The database user can log in but may not create or write tables.</summary>
     /// <remedy>Make the user the owner of the database.</remedy>

@@ -6,6 +6,7 @@ using Akka.Configuration.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Runtime.Hocon;
 
@@ -14,10 +15,10 @@ namespace FedActors.Runtime.Hocon;
 /// <see cref="Done"/> reports each unknown key with the nearest known name. A faulty value reads as a default, so that
 /// reading can continue.
 /// </summary>
-public sealed class HoconReader
+public sealed class HoconReader : ISectionReader
 {
-    // A limit, because a file with endless faults could stop a hub: a fault may quote long lists, and searches for the
-    // nearest name.
+    // A limit, because a file with endless faults would take very long: a fault may quote long lists, and searches for
+    // the nearest name.
     private const int MostFaults = 100;
 
     private readonly string _file;
@@ -74,6 +75,9 @@ public sealed class HoconReader
 
     /// <summary>The keys of this section, in the order of the file.</summary>
     public IReadOnlyList<string> KeysAsWritten => [.. _values.Keys];
+
+    /// <summary>The keys that nobody has asked for, sorted by name.</summary>
+    public IReadOnlyList<string> UnreadKeys => [.. Keys.Where(key => !_asked.Contains(key))];
 
     /// <summary>The path of this section or of one of its keys.</summary>
     public string PathOf(string key = "") => key.Length == 0 ? _path : $"{_path}.{key}";
@@ -232,6 +236,17 @@ public sealed class HoconReader
         return numbers;
     }
 
+    /// <summary>The items of a list of values. Each reader holds one item under the list's key, and reports its faults
+    /// there. A missing list reads as empty.</summary>
+    public IReadOnlyList<HoconReader> Items(string key)
+    {
+        if (Texts(key).Count == 0)
+            return [];
+        return [.. _values[key].GetArray().Select(Hold)];
+
+        HoconReader Hold(HoconValue item) => new(null, _file, _path, _faults) { _values = { [key] = item } };
+    }
+
     /// <summary>A section within this one. A missing section reads as empty.</summary>
     public HoconReader Section(string key)
     {
@@ -240,6 +255,8 @@ public sealed class HoconReader
             _sections.Add(key, section = new HoconReader(_values.GetValueOrDefault(key), _file, PathOf(key), _faults));
         return section;
     }
+
+    ISectionReader ISectionReader.Section(string key) => Section(key);
 
     /// <summary>The entries of a list of sections; empty if the key holds anything else.</summary>
     public IReadOnlyList<HoconReader> Entries(string key)
@@ -293,7 +310,7 @@ public sealed class HoconReader
     /// <summary>Reports every key that was not read as unknown.</summary>
     public void Done()
     {
-        foreach (var key in Keys.Where(key => !_asked.Contains(key)))
+        foreach (var key in UnreadKeys)
         {
             if (RemovedSettings.FindSuccessor(PathOf(key)) is { } successor)
             {

@@ -15,9 +15,7 @@ public static class Names
     /// <summary>As <see cref="Read{T}(HoconReader, string)"/>, for the enum of a job's setting.</summary>
     public static object Read(HoconReader reader, string key, Type type)
     {
-        // job.analysis sets these two. No job can choose them.
-        var values = Enum.GetValues(type).Cast<Enum>().Except([ModelKind.None, Algorithm.Sum])
-            .ToDictionary(EnumText.Of);
+        var values = Enum.GetValues(type).Cast<Enum>().ToDictionary(EnumText.Of);
         var name = reader.OneOf(key, [.. values.Keys.Order(StringComparer.Ordinal)]);
         // After a fault, any value will do.
         return values.GetValueOrDefault(name, values.Values.First());

@@ -9,6 +9,23 @@ internal static class RemovedSettings
     private const string Networks =
         "Train the network with a Python program: set kind = external. See docs/trainers.md and samples/skin-lesions.";
 
+    private const string AlwaysSecure = "Remove it. Sums are always secure.";
+
+    private const string NoRobustRules =
+        "Use fedavg, or another algorithm that needs only the sum. Sums are always secure, so the hub sees no single "
+        + "update.";
+
+    private const string OwnLayers =
+        "Remove it. A Python program keeps its own layers in task.folder. See docs/trainers.md.";
+
+    private const string SecureSums = "Remove it: sums are always secure. A large simulation leaves out the masks itself.";
+
+    private const string RobustRules = "Nothing replaces it: a robust rule must read single updates, and sums are always "
+        + "secure. See docs/strategies.md.";
+
+    private const string OwnState =
+        "Use fedavg or fedprox. A program can keep layers of its own in task.folder. See docs/trainers.md.";
+
     // A key with its whole path, or "key = value".
     private static readonly Dictionary<string, string> Successors = new(StringComparer.Ordinal)
     {
@@ -17,6 +34,29 @@ internal static class RemovedSettings
         ["job.privacy.declared"] = NoiseForPrograms,
         ["job.privacy.group-time"] = NoiseForPrograms,
         ["job.privacy.groups"] = NoiseForPrograms,
+        ["job.secure-aggregation.enabled"] = AlwaysSecure,
+        ["job.training.algorithm = geometric-median"] = NoRobustRules,
+        ["job.training.algorithm = krum"] = NoRobustRules,
+        ["job.training.algorithm = median"] = NoRobustRules,
+        ["job.training.algorithm = multi-krum"] = NoRobustRules,
+        ["job.training.algorithm = norm-bound"] = NoRobustRules,
+        ["job.training.algorithm = scaffold"] = "Use fedprox, which also limits how far the hospitals drift apart.",
+        ["job.training.algorithm = trimmed-mean"] = NoRobustRules,
+        ["job.training.local-layers"] = OwnLayers,
+        ["node.hospital.secure-sums-only"] = AlwaysSecure,
+        ["policy.secure-aggregation-required"] = AlwaysSecure,
+        ["job.secure-aggregation.enabled"] = SecureSums,
+        ["job.training.algorithm = geometric-median"] = RobustRules,
+        ["job.training.algorithm = krum"] = RobustRules,
+        ["job.training.algorithm = median"] = RobustRules,
+        ["job.training.algorithm = multi-krum"] = RobustRules,
+        ["job.training.algorithm = norm-bound"] = RobustRules,
+        ["job.training.algorithm = scaffold"] = OwnState,
+        ["job.training.algorithm = trimmed-mean"] = RobustRules,
+        ["job.training.faulty"] = RobustRules,
+        ["job.training.local-layers"] = OwnState,
+        ["job.training.norm-bound"] = RobustRules,
+        ["job.training.selected"] = RobustRules,
         ["policy.declared-noise"] = "Remove it. The node never relies on noise that a program adds.",
     };
 

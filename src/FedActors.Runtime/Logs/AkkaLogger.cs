@@ -24,7 +24,7 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
         Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory.CreateLogger<ActorSystem>();
 
     /// <summary>Selects this logger. The actor system also needs a <see cref="LoggerFactorySetup"/>.</summary>
-    public static Config Config { get; } = $"akka.loggers = [\"{typeof(AkkaLogger).FullName}, FedActors.Actors\"]";
+    public static Config Config { get; } = $"akka.loggers = [\"{typeof(AkkaLogger).FullName}, FedActors.Runtime\"]";
 
     protected override void Log(LogEvent log, ActorPath path)
     {

@@ -24,7 +24,7 @@ public static class Certificates
     /// <summary>
     /// A certificate is valid from this long before it was made. So a machine whose clock is behind accepts it at once.
     /// </summary>
-    public static readonly TimeSpan Slack = ClockWatch.Slack;
+    public static readonly TimeSpan Slack = TimeSpan.FromHours(1);
 
     private const string InvitationUnit = "OU=invitation";
 
@@ -118,8 +118,9 @@ public static class Certificates
         X509Certificate2 certificate, X509Certificate2 root, string usage, DateTimeOffset now, string where)
     {
         var name = NameOf(certificate);
-        if (now < certificate.NotBefore || now > certificate.NotAfter)
-            return new Fault(RuntimeFaults.CertificateOutOfDate,
+        var isEarly = now < certificate.NotBefore;
+        if (isEarly || now > certificate.NotAfter)
+            return new Fault(isEarly ? RuntimeFaults.CertificateNotYetValid : RuntimeFaults.CertificateOutOfDate,
                 $"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} "
                     + $"to {certificate.NotAfter.ToUniversalTime():u}.",
                 where,

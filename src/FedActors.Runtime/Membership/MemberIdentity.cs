@@ -89,21 +89,6 @@ public sealed class MemberIdentity : IDisposable
             "Restore the key that 'fedactors join' made, or join again with a new invitation."));
     }
 
-    /// <summary>Opens a node's identity, and checks that the node can run with it.</summary>
-    /// <exception cref="FaultException">It cannot.</exception>
-    public static MemberIdentity Open(NodePlan plan, TimeProvider clock)
-    {
-        var identity = Open(plan.Identity);
-        var now = clock.GetUtcNow();
-        var faults = identity.FindFaults(plan, now);
-        if (faults.Count == 0)
-            return identity;
-        // After a boot, the clock can be wrong for a moment. A service manager may start the node again.
-        var isEarly = faults.Count == 1 && now < identity.Certificate.NotBefore;
-        identity.Dispose();
-        throw new FaultException(isEarly ? ExitCode.NotReady : ExitCode.BadInput, faults);
-    }
-
     /// <summary>FA-7202: the office has not admitted the owner of this folder yet.</summary>
     public static Fault ExplainWaiting(IdentityFolder folder) => new(RuntimeFaults.NotAdmitted,
         $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
@@ -111,16 +96,18 @@ public sealed class MemberIdentity : IDisposable
             + "its first file with 'fedactors members import'.");
 
     /// <summary>The reasons why a node cannot start with this identity.</summary>
-    public List<Fault> FindFaults(NodePlan plan, DateTimeOffset now)
+    /// <param name="file">The node file, which a fault names.</param>
+    /// <param name="data">The node's data folder.</param>
+    public List<Fault> FindFaults(Role role, string file, string data, DateTimeOffset now)
     {
         var faults = new List<Fault>();
         if (CheckCertificate(now) is { } invalid)
             faults.Add(invalid);
-        if (Role != (plan.Role == NodeRole.Hub ? Role.Hub : Role.Hospital))
+        if (Role != role)
             faults.Add(new Fault(RuntimeFaults.IdentityOfAnotherRole,
-                $"'{Name}' has joined with the role {Names.Of(Role)}.", $"{plan.File}: node.role",
+                $"'{Name}' has joined with the role {Names.Of(Role)}.", $"{file}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
-        var mark = Path.Combine(plan.Data, NewestName);
+        var mark = Path.Combine(data, NewestName);
         if (IdentityFolder.CheckVersion(Members, ReadNewestVersion(mark), Folder.MembersPath) is { } older)
             faults.Add(older with { Fix = $"{older.Fix} Then run 'fedactors members import'." });
         return faults;

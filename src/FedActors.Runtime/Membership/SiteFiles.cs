@@ -20,7 +20,9 @@ public sealed class SiteFiles(string folder)
 
     /// <summary>Writes the node file. A hospital also gets a policy, a ledger and a holdout key.</summary>
     /// <param name="proxy">A hospital's proxy; null for the system's.</param>
-    public void Write(InvitationFile invitation, IdentityFolder identity, Uri? proxy, DateTimeOffset now)
+    /// <param name="createLedger">Creates <see cref="Ledger"/> and its key, for the budget in <see cref="Policy"/>.
+    /// </param>
+    public void Write(InvitationFile invitation, IdentityFolder identity, Uri? proxy, Action createLedger)
     {
         // A hospital that joins again may keep its ledger elsewhere. It must not get a second, empty one.
         if (File.Exists(NodeFile))
@@ -35,7 +37,7 @@ public sealed class SiteFiles(string folder)
         if (!File.Exists(Policy))
             File.WriteAllText(Policy, DescribePolicy(invitation.Name));
         if (!File.Exists(Ledger))
-            PrivacyLedgerFile.CreateWithKey(Ledger, PolicyFile.Read(Policy), now);
+            createLedger();
         File.WriteAllText(NodeFile, DescribeHospital(invitation, identityPath, proxy));
     }
 

@@ -19,7 +19,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
     internal const string PluginId = "fedactors.snapshots";
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly JournalSerializer _serializer = new((ExtendedActorSystem)Context.System);
+    private readonly Akka.Serialization.Serialization _serializers = Context.System.Serialization;
     private readonly StateDatabase _database = StateDatabase.Read(config);
 
     /// <summary>The plugin's id; empty if the node's journal is not in a database.</summary>
@@ -48,14 +48,16 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
     {
         using var connection = Connect();
         connection.Execute("CREATE TABLE IF NOT EXISTS snapshots (persistence_id TEXT NOT NULL PRIMARY KEY, "
-            + $"sequence_number BIGINT NOT NULL, manifest TEXT NOT NULL, bytes {_database.BytesType} NOT NULL)");
+            + "sequence_number BIGINT NOT NULL, serializer INTEGER NOT NULL, manifest TEXT NOT NULL, "
+            + $"bytes {_database.BytesType} NOT NULL)");
+        var serializer = (JournalSerializer)_serializers.FindSerializerFor(snapshot);
         connection.Execute(
             """
-            INSERT INTO snapshots VALUES (@id, @number, @manifest, @bytes) ON CONFLICT (persistence_id)
-            DO UPDATE SET sequence_number = @number, manifest = @manifest, bytes = @bytes
+            INSERT INTO snapshots VALUES (@id, @number, @serializer, @manifest, @bytes) ON CONFLICT (persistence_id)
+            DO UPDATE SET sequence_number = @number, serializer = @serializer, manifest = @manifest, bytes = @bytes
             """,
-            ("@id", metadata.PersistenceId), ("@number", metadata.SequenceNr),
-            ("@manifest", _serializer.Manifest(snapshot)), ("@bytes", _serializer.ToBinary(snapshot)));
+            ("@id", metadata.PersistenceId), ("@number", metadata.SequenceNr), ("@serializer", serializer.Identifier),
+            ("@manifest", serializer.Manifest(snapshot)), ("@bytes", serializer.ToBinary(snapshot)));
         return Task.CompletedTask;
     }
 
@@ -72,7 +74,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
         using var connection = Connect();
         using var command = connection.Command(
             """
-            SELECT sequence_number, manifest, bytes FROM snapshots WHERE persistence_id = @id AND EXISTS (
+            SELECT sequence_number, manifest, bytes, serializer FROM snapshots WHERE persistence_id = @id AND EXISTS (
               SELECT 1 FROM journal WHERE persistence_id = @id AND journal.sequence_number = snapshots.sequence_number)
             """,
             ("@id", id));
@@ -80,7 +82,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
         if (!rows.Read() || rows.GetValue(2) is not byte[] bytes)
             return null;
         var metadata = new SnapshotMetadata(id, rows.GetInt64(0), DateTime.MinValue);
-        return new SelectedSnapshot(metadata, _serializer.FromBinary(bytes, rows.GetString(1)));
+        return new SelectedSnapshot(metadata, _serializers.Deserialize(bytes, rows.GetInt32(3), rows.GetString(1)));
     }
 
     private DbConnection Connect()

@@ -7,7 +7,7 @@ namespace FedActors.Runtime.Storage;
 /// Stops a node that no longer leads its hub. The database refuses all its writes, even if the node's cluster still
 /// sees it as the leader. If the node kept running, hospitals would stay connected to it instead of the new leader.
 /// </summary>
-internal static class FormerLeader
+public static class FormerLeader
 {
     /// <summary>Stops the node if a write was refused for this reason. The service manager restarts it.</summary>
     public static void EndsAt(Exception refusal, ActorSystem system)

@@ -9,10 +9,10 @@ namespace FedActors.Runtime.Storage;
 /// The version of everything in a node's database: events, blobs and the hashes in them. The database has it in the
 /// table <c>journal_format</c>. A database of another version is refused before anything is written to it.
 /// </summary>
-internal static class JournalFormat
+public static class JournalFormat
 {
     /// <summary>Raise this number if stored bytes change their shape or their meaning.</summary>
-    public const int Version = 6;
+    public const int Version = 7;
 
     private const string Table = "journal_format";
 

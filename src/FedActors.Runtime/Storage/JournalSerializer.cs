@@ -1,5 +1,6 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Serialization;
 using FedActors.Protocol.Identity;
 using Google.Protobuf;
@@ -7,26 +8,23 @@ using Google.Protobuf;
 namespace FedActors.Runtime.Storage;
 
 /// <summary>
-/// Journal events as Protobuf, as <see cref="JournalSchema"/> describes them. Each event ends with a seal.
+/// Journal events as Protobuf, as a schema describes them. Each event ends with a seal. The hub and the hospital each
+/// derive a serializer for their own events.
 /// </summary>
-public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema events)
+    : SerializerWithStringManifest(system)
 {
     /// <summary>
     /// Length of the seal behind each event: the start of the SHA-256 of its manifest and its bytes. The seal reveals
     /// damage in the database. It has no key, so it does not stop a forger.
     /// </summary>
-    internal const int SealBytes = 8;
+    public const int SealBytes = 8;
 
-    /// <summary>Every event type with its manifest, for the test that freezes them.</summary>
-    public static IReadOnlyDictionary<string, Type> Manifests => JournalSchema.Records.Manifests;
-
-    public override int Identifier => 4102;
-
-    public override string Manifest(object o) => JournalSchema.Records.Of(o).Manifest;
+    public override string Manifest(object o) => events.Of(o).Manifest;
 
     public override byte[] ToBinary(object obj)
     {
-        var (manifest, codec) = JournalSchema.Records.Of(obj);
+        var (manifest, codec) = events.Of(obj);
         var content = codec.ToBytes(obj);
         return [.. content, .. ComputeSeal(manifest, content)];
     }
@@ -34,7 +32,7 @@ public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWi
     /// <exception cref="SerializationException">An unknown manifest, or a missing or wrong seal.</exception>
     public override object FromBinary(byte[] bytes, string manifest)
     {
-        var codec = JournalSchema.Records.Find(manifest) ?? throw new SerializationException(
+        var codec = events.Find(manifest) ?? throw new SerializationException(
             $"The journal holds an event '{manifest}' that this version does not know.");
         var length = bytes.Length - SealBytes;
         if (length < 0 || !bytes.AsSpan(length).SequenceEqual(ComputeSeal(manifest, bytes.AsSpan(0, length))))
@@ -48,6 +46,19 @@ public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWi
             throw new SerializationException($"The journal's event '{manifest}' is damaged: {e.Message}", e);
         }
     }
+
+    /// <summary>The settings that make Akka use a serializer for these kinds of events.</summary>
+    protected static Config Bind<TSerializer>(params Type[] kinds) where TSerializer : JournalSerializer
+    {
+        var name = typeof(TSerializer).Name;
+        var bindings = kinds.Select(kind => $"\"{NameType(kind)}\" = {name}");
+        return ConfigurationFactory.ParseString($$"""
+            akka.actor.serializers.{{name}} = "{{NameType(typeof(TSerializer))}}"
+            akka.actor.serialization-bindings { {{string.Join(", ", bindings)}} }
+            """);
+    }
+
+    private static string NameType(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
     private static byte[] ComputeSeal(string manifest, ReadOnlySpan<byte> content) =>
         new CanonicalWriter("FA/event/v1").Text(manifest).Bytes(content).Seal().ToBytes()[..SealBytes];

@@ -1,7 +1,7 @@
 namespace FedActors.Runtime.Storage;
 
 /// <summary>A temporary file for bytes that do not fit in memory. The bytes are lost when the process ends.</summary>
-internal static class NamelessFile
+public static class NamelessFile
 {
     /// <summary>Creates an empty file for reading and writing.</summary>
     /// <param name="folder">A folder on the disk that stores the bytes. The file has no name there.</param>

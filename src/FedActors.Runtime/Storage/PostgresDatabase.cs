@@ -44,7 +44,7 @@ public sealed class PostgresDatabase : StateDatabase
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
-                throw Refused(ExitCode.BadInput, RuntimeFaults.DatabaseNotDurable,
+                throw Refused(RuntimeFaults.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
                         + "could lose committed data.",
                     "host",
@@ -57,15 +57,15 @@ public sealed class PostgresDatabase : StateDatabase
             {
                 PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
                     LoginRefused(e.MessageText),
-                PostgresErrorCodes.InvalidCatalogName => Refused(ExitCode.BadInput, RuntimeFaults.DatabaseMissing,
+                PostgresErrorCodes.InvalidCatalogName => Refused(RuntimeFaults.DatabaseMissing,
                     $"The server has no database '{plan.Database}'.", "database",
                     $"Create the database with 'createdb --owner={plan.User} {plan.Database}', or correct the name."),
                 PostgresErrorCodes.InsufficientPrivilege =>
-                Refused(ExitCode.BadInput, RuntimeFaults.DatabaseRightsMissing,
+                Refused(RuntimeFaults.DatabaseRightsMissing,
                     $"User '{plan.User}' may not create or write tables in the database: {e.MessageText}.", "user",
                     $"Make the user the owner of the database: ALTER DATABASE {plan.Database} OWNER TO {plan.User}."),
                 PostgresErrorCodes.CannotConnectNow => Unreachable(e.MessageText),
-                _ => Refused(ExitCode.CannotConnect, RuntimeFaults.DatabaseFailed,
+                _ => Refused(RuntimeFaults.DatabaseFailed,
                 $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
                     "Read the server's log. The node needs a database that it may write."),
             };
@@ -77,7 +77,7 @@ public sealed class PostgresDatabase : StateDatabase
         catch (NpgsqlException e) when (e.GetBaseException() is AuthenticationException
             || e.Message.Contains("SSL", StringComparison.Ordinal))
         {
-            throw Refused(ExitCode.CannotConnect, RuntimeFaults.DatabaseTlsFailed,
+            throw Refused(RuntimeFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {e.GetBaseException().Message.TrimEnd('.')}.",
                 "tls",
                 "Set root-certificate to the root of the server's certificate. Set host to the name "
@@ -89,23 +89,23 @@ public sealed class PostgresDatabase : StateDatabase
         }
         catch (NpgsqlException e)
         {
-            throw Refused(ExitCode.CannotConnect, RuntimeFaults.DatabaseFailed,
+            throw Refused(RuntimeFaults.DatabaseFailed,
                 $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
                 "Read the server's log. The node needs a database that it may write.");
         }
 
-        FaultException Unreachable(string reason) => Refused(ExitCode.CannotConnect, PeerFaults.DatabaseUnreachable,
+        FaultException Unreachable(string reason) => Refused(PeerFaults.DatabaseUnreachable,
             $"The database does not answer at {plan.Host}:{plan.Port}: {reason.TrimEnd('.')}.", "host",
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
-        FaultException LoginRefused(string reason) => Refused(ExitCode.BadInput, RuntimeFaults.DatabaseLoginRefused,
+        FaultException LoginRefused(string reason) => Refused(RuntimeFaults.DatabaseLoginRefused,
             $"The server refused the login of '{plan.User}': {reason.TrimEnd('.')}.", plan.PasswordFile.Length > 0
             ? "password-file" : "user",
             "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "
                 + "user from this machine.");
 
-        FaultException Refused(ExitCode exitCode, FaultNumber number, string what, string key, string fix) =>
-            new(exitCode, new Fault(number, what, $"{plan.Place}.{key}", fix));
+        FaultException Refused(FaultNumber number, string what, string key, string fix) =>
+            new(new Fault(number, what, $"{plan.Place}.{key}", fix));
     }
 
     /// <summary>Whether the database has no table.</summary>
@@ -132,7 +132,7 @@ public sealed class PostgresDatabase : StateDatabase
     /// </summary>
     /// <remarks>The database must already have its tables. The journal creates them at its first use.</remarks>
     /// <exception cref="NpgsqlException">The database cannot be reached. Then no node leads.</exception>
-    internal override (StateDatabase Database, long Epoch) Claim()
+    public override (StateDatabase Database, long Epoch) Claim()
     {
         using var connection = Connect();
         using var transaction = connection.BeginTransaction();

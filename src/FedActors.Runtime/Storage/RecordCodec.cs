@@ -12,7 +12,7 @@ namespace FedActors.Runtime.Storage;
 /// names a type, and fields with an unknown number are skipped.
 /// <para>Every value but null is written. A record with a missing field or an unknown enum value is refused.</para>
 /// </summary>
-internal sealed class RecordCodec
+public sealed class RecordCodec
 {
     // Each part of a record gets its own buffer, and most parts are short. Protobuf's default is 4,096 bytes.
     private const int BufferBytes = 256;

@@ -9,7 +9,7 @@ namespace FedActors.Runtime.Storage;
 /// Protobuf field numbers: 1, 2, ... A change of a line needs a new <see cref="JournalFormat.Version"/> if a journal
 /// stores the record, and a new <see cref="Transport.ProtocolVersion.Current"/> if nodes send it.
 /// </summary>
-internal sealed class RecordSchema
+public sealed class RecordSchema
 {
     private readonly ImmutableDictionary<Type, Line> _lines;
     private readonly ImmutableDictionary<string, Type> _manifests;

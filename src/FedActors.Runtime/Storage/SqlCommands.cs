@@ -4,7 +4,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Runtime.Storage;
 
 /// <summary>SQL with parameters. In SQLite and PostgreSQL, a command joins its connection's open transaction.</summary>
-internal static class SqlCommands
+public static class SqlCommands
 {
     public static void Execute(
         this DbConnection connection, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)

@@ -51,7 +51,7 @@ public class SqliteDatabase : StateDatabase
 
     internal override DbConnection CreateConnection() => new SqliteConnection(ConnectionString);
 
-    internal override void Shrink(DbConnection connection)
+    public override void Shrink(DbConnection connection)
     {
         using var count = connection.Command("PRAGMA freelist_count");
         if ((long)count.ExecuteScalar()! < LeastFreePages)

@@ -130,11 +130,11 @@ public abstract class StateDatabase(string connectionString)
     /// Claims the lead of the hub. Returns the database to write to, and the new epoch. The epoch stays 0 in a database
     /// that only one node can use.
     /// </summary>
-    internal virtual (StateDatabase Database, long Epoch) Claim() => (this, 0);
+    public virtual (StateDatabase Database, long Epoch) Claim() => (this, 0);
 
     /// <summary>Gives free space back to the file system, unless the database does that by itself.</summary>
     /// <exception cref="DbException">The database cannot be written.</exception>
-    internal virtual void Shrink(DbConnection connection)
+    public virtual void Shrink(DbConnection connection)
     {
     }
 }

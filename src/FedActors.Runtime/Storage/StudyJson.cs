@@ -1,7 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
@@ -20,7 +19,7 @@ public static class StudyJson
         IgnoreReadOnlyProperties = true,
         RespectRequiredConstructorParameters = true,
         RespectNullableAnnotations = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { NameEvents } },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { HandleNulls } },
         Converters =
         {
             new JsonText<Digest>(digest => $"{digest}", text => new Digest(Convert.FromHexString(text))),
@@ -31,12 +30,18 @@ public static class StudyJson
         },
     };
 
-    private static void NameEvents(JsonTypeInfo type)
+    // The converter of texts refuses null, because a list must hold none. The serializer checks no list by itself.
+    private static void HandleNulls(JsonTypeInfo type)
     {
-        if (type.Type != typeof(StudyEvent))
-            return;
-        type.PolymorphismOptions = new JsonPolymorphismOptions { TypeDiscriminatorPropertyName = "event" };
-        foreach (var kind in typeof(StudyEvent).GetNestedTypes())
-            type.PolymorphismOptions.DerivedTypes.Add(new JsonDerivedType(kind, EnumText.Of(kind.Name)));
+        foreach (var property in type.Properties.Where(one => one.PropertyType == typeof(string) && one.IsGetNullable))
+            property.CustomConverter = JsonMetadataServices.StringConverter;
+        if (type.Type == typeof(StudyPlan))
+            type.OnDeserialized = plan => RefuseMissingJob((StudyPlan)plan);
+    }
+
+    private static void RefuseMissingJob(StudyPlan plan)
+    {
+        if (plan.Jobs.Any(job => job is null))
+            throw new JsonException("A planned job is null.");
     }
 }

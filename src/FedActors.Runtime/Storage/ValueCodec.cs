@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using Google.Protobuf;
 using CoreBytes = FedActors.Protocol.Identity.ByteString;
@@ -10,7 +11,7 @@ namespace FedActors.Runtime.Storage;
 
 /// <summary>Writes and reads one type of value after its field's tag.</summary>
 /// <param name="Name">The name in the golden schema.</param>
-internal sealed record ValueCodec(
+public sealed record ValueCodec(
     string Name, WireFormat.WireType Kind, Action<CodedOutputStream, object> Write, Func<CodedInputStream, object> Read)
 {
     private static readonly ImmutableDictionary<Type, ValueCodec> Known = new Dictionary<Type, ValueCodec>
@@ -23,6 +24,7 @@ internal sealed record ValueCodec(
             value => ((DateTimeOffset)value).UtcTicks, value => new DateTimeOffset(value, TimeSpan.Zero)),
         [typeof(DateOnly)] = Whole("day",
             value => ((DateOnly)value).DayNumber, value => DateOnly.FromDayNumber(checked((int)value))),
+        [typeof(FaultNumber)] = Whole("fault", value => Pack((FaultNumber)value), value => UnpackFault(value)),
         [typeof(double)] = new("double", WireFormat.WireType.Fixed64,
             (output, value) => output.WriteDouble((double)value), input => input.ReadDouble()),
         [typeof(string)] = new("string", WireFormat.WireType.LengthDelimited,
@@ -70,6 +72,15 @@ internal sealed record ValueCodec(
     public static ValueCodec Message(string name, Func<object, byte[]> write, Func<ProtoBytes, object> read) => new(
         name, WireFormat.WireType.LengthDelimited,
         (output, value) => WriteBytes(output, write(value)), input => read(input.ReadBytes()));
+
+    // The exit code is the last decimal digit.
+    private static long Pack(FaultNumber number) => number.Value * 10L + (int)number.ExitCode;
+
+    private static FaultNumber UnpackFault(long packed)
+    {
+        var number = new FaultNumber(checked((int)(packed / 10)), (ExitCode)(packed % 10));
+        return number.IsValid() ? number : throw new SerializationException($"{packed} is not the number of a fault.");
+    }
 
     private static ValueCodec Whole(string name, Func<object, long> write, Func<long, object> read) => new(
         name, WireFormat.WireType.Varint,

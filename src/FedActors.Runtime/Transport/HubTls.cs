@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 
@@ -9,6 +10,10 @@ namespace FedActors.Runtime.Transport;
 /// </summary>
 public static class HubTls
 {
+    /// <summary>A hospital replaces each connection after this time. An open connection outlasts its certificate by at
+    /// most this time.</summary>
+    public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
+
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
 
     /// <summary>A client for a person's commands. It accepts only the hub of the person's members file.</summary>
@@ -29,7 +34,7 @@ public static class HubTls
             AllowAutoRedirect = false,
             UseCookies = false,
             ConnectTimeout = ConnectPatience,
-            PooledConnectionLifetime = HospitalPort.ConnectionLifetime,
+            PooledConnectionLifetime = ConnectionLifetime,
             Proxy = new HubProxy(proxy),
             SslOptions = new SslClientAuthenticationOptions
             {

@@ -7,7 +7,7 @@ namespace FedActors.Runtime.Transport;
 /// This member's certificate with its private key, for TLS. After the office has renewed it, new connections
 /// use the new one. Thread-safe.
 /// </summary>
-internal sealed class OwnCertificate(MemberIdentity identity)
+public sealed class OwnCertificate(MemberIdentity identity)
 {
     private volatile SslStreamCertificateContext? _last;
 

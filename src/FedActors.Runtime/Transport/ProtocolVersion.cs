@@ -7,10 +7,10 @@ namespace FedActors.Runtime.Transport;
 /// The version of all messages between nodes. Two nodes compare it before they begin a session, and work together only
 /// if it is equal. This guards against a mistake, not against a dishonest peer.
 /// </summary>
-internal static class ProtocolVersion
+public static class ProtocolVersion
 {
     /// <summary>Raise this number if a message, a hash or a sum changes its shape or its meaning.</summary>
-    public const int Current = 6;
+    public const int Current = 7;
 
     // The version of a peer that names none.
     private const int Unnamed = 1;

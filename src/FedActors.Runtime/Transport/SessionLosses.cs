@@ -8,7 +8,7 @@ namespace FedActors.Runtime.Transport;
 /// Counts how often a hospital has lost its session in quick succession. Two nodes with the same key take the session
 /// from each other again and again.
 /// </summary>
-internal sealed class SessionLosses
+public sealed class SessionLosses
 {
     // A restart or a new leader costs one session, and a bad connection a few.
     private const int Suspicious = 5;

@@ -5,7 +5,7 @@ using static FedActors.Runtime.Transport.SessionProtocol;
 namespace FedActors.Runtime.Transport;
 
 /// <summary>Every record that may cross between two nodes.</summary>
-internal static class WireSchema
+public static class WireSchema
 {
     public static RecordSchema Records { get; } = new(
     [
@@ -24,6 +24,6 @@ internal static class WireSchema
         Message<NotLeading>("not-leading/1", "Leader"),
         Message<Pulse>("pulse/1", "Heard"),
 
-        .. CoreRecords.Lines,
+        .. ProtocolRecords.Lines,
     ]);
 }

@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Serialization;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Storage;
 using Google.Protobuf;
 
 namespace FedActors.Runtime.Transport;
@@ -66,10 +67,37 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what
     /// the manifest says.</exception>
-    public static IWireMessage Read(string manifest, byte[] bytes)
+    public static IWireMessage Read(string manifest, byte[] bytes) => Read(WireSchema.Records, manifest, bytes);
+
+    /// <summary>Reads a message, or returns false if a peer sent invalid bytes.</summary>
+    /// <param name="reason">Why they cannot be read.</param>
+    public static bool TryRead(
+        string manifest, byte[] bytes, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason) =>
+        TryRead(WireSchema.Records, manifest, bytes, out message, out reason);
+
+    /// <summary>The same for a message of another schema.</summary>
+    public static bool TryRead(
+        RecordSchema schema, string manifest, byte[] bytes, [NotNullWhen(true)] out IWireMessage? message,
+        [NotNullWhen(false)] out string? reason)
     {
-        var codec = WireSchema.Records.Find(manifest)
-            ?? throw new SerializationException($"No message is named '{manifest}'.");
+        message = null;
+        reason = null;
+        try
+        {
+            message = Read(schema, manifest, bytes);
+            return true;
+        }
+        catch (SerializationException e)
+        {
+            reason = e.Message;
+            return false;
+        }
+    }
+
+    private static IWireMessage Read(RecordSchema schema, string manifest, byte[] bytes)
+    {
+        var codec = schema.Find(manifest) ?? throw new SerializationException($"No message is named '{manifest}'.");
         try
         {
             return (IWireMessage)codec.Read(new CodedInputStream(bytes));
@@ -77,24 +105,6 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException or OverflowException)
         {
             throw new SerializationException($"The bytes are not a valid '{manifest}'.", e);
-        }
-    }
-
-    /// <summary>Like <see cref="Read"/>, but returns false if a peer sent invalid bytes.</summary>
-    /// <param name="reason">Why they cannot be read.</param>
-    public static bool TryRead(
-        string manifest, byte[] bytes, [NotNullWhen(true)] out IWireMessage? message,
-        [NotNullWhen(false)] out string? reason)
-    {
-        try
-        {
-            (message, reason) = (Read(manifest, bytes), null);
-            return true;
-        }
-        catch (SerializationException e)
-        {
-            (message, reason) = (null, e.Message);
-            return false;
         }
     }
 }

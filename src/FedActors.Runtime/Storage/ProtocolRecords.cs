@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
-using static FedActors.Core.Rounds.SupervisionProtocol;
 using static FedActors.Protocol.Messages.RoundProtocol;
 using static FedActors.Protocol.Messages.WitnessProtocol;
 using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
@@ -12,22 +11,21 @@ using Inbox = FedActors.Protocol.SecureSum.SecureAggregationProtocol.Inbox;
 
 namespace FedActors.Runtime.Storage;
 
-/// <summary>The messages of Core and the records within them. The wire and the journals share these lines.</summary>
-internal static class CoreRecords
+/// <summary>The messages of Protocol and the records within them. The wire and the journals share these lines.</summary>
+public static class ProtocolRecords
 {
     public static ImmutableArray<Line> Lines { get; } =
     [
         Message<RoundOffered>("round-offered/1",
-            "Id", "Plan", "PlanHash", "Model", "Cohort", "LastIncluded", "Ledgers", "Roster", "Findings", "AsksOnly"),
+            "Id", "Job", "Model", "Cohort", "Ledgers", "Roster", "Findings", "AsksOnly"),
         Message<Ready>("ready/1", "Id", "Hospital"),
         Message<Queued>("queued/1", "Id", "Hospital"),
         Message<JobClosed>("job-closed/1", "Id"),
         Message<UpdateReady>("update-ready/1", "Id", "Hospital"),
         Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail", "Number"),
         Message<UploadRequested>("upload-requested/1", "Id", "FromOffset", "Credit", "Session", "Total", "File"),
-        Message<UpdateChunk>("update-chunk/1", "Id", "Hospital", "Offset", "Total", "Content", "Bytes", "Ledger"),
         Message<SumPublished>("sum-published/1", "Id", "Residues", "Fetched"),
-        Message<RoundClosed>("round-closed/1", "Id", "Committed", "Ledgers"),
+        Message<RoundClosed>("round-closed/1", "Id", "Committed"),
         Message<SumApplied>("sum-followed/1", "Id", "Hospital"),
         Message<ModelUnknown>("model-unknown/1", "Id", "Hospital", "Claim"),
         Message<SignatureWanted>("signature-wanted/1", "Id", "Claim"),
@@ -50,14 +48,10 @@ internal static class CoreRecords
         Message<SigningProtocol.ResultAnswered>("result-answered/1", "Id", "Result", "Answer"),
         Part<ResultAnswer>("Hospital", "Verdict", "Detail", "Link", "Signature"),
         Part<RoundRecord>(
-            "Id", "Included", "Dropped", "Model", "Loss", "Metrics", "TotalWeight", "BytesUp", "BytesDown", "Duration",
-            "Sum", "ByHospitals", "Shortened", "Failed", "Findings", "Step", "Iteration", "TensorsBeyond"),
+            "Id", "Included", "Dropped", "Model", "Step", "Iteration", "Sum", "Findings", "TotalWeight", "Loss",
+            "Figures", "Shortened", "TensorsBeyond", "Failed", "BytesUp", "BytesDown", "Duration"),
+        Part<RoundFigure>("Key", "Name", "Value", "Details"),
         Part<Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
-        Part<Metrics>(
-            "Auroc", "MacroAuroc", "AurocError", "Accuracy", "LogLoss", "Sensitivity", "Specificity",
-            "CalibrationError", "Rmse", "RmseError", "RSquared", "RSquaredError", "CIndex", "PartialLogLoss",
-            "Hospitals", "N", "Missed", "FalseAlarms", "Beyond", "Events", "Positives", "Own"),
-        Part<OwnMetric>("Metric", "Mean", "Low", "High", "Patients"),
 
         Message<RoundOpen>("round-open/1", "Spec", "Signature"),
         Message<Advertise>("advertise/1",
@@ -78,11 +72,6 @@ internal static class CoreRecords
             "Session", "Hospital", "Code", "Culprit", "Evidence", "Signature", "Ledger"),
         Message<Abort>("abort/1", "Session", "Code", "Culprits", "Signature"),
 
-        // Only between the nodes of a hub, beside the messages of ControlSerializer.
-        Message<BeginSession>("begin-session/1", "Id", "Spec", "Trained", "Journal", "Accumulator", "Ledgers"),
-        Message<SessionAdvanced>("session-advanced/1", "Id", "Fixed"),
-        Message<LedgersShown>("ledgers-shown/1", "Id", "Heads"),
-        Message<CollectionEnded>("collection-ended/1", "Id", "Complete", "Accumulator", "Name", "BytesReceived"),
 
         Part<AggregationEvent.KeysFixed>("Session", "Adverts"),
         Part<AggregationEvent.SharesFixed>("Session", "Sharers"),
@@ -92,12 +81,16 @@ internal static class CoreRecords
         Part<SignedStudy>("Federation", "Plan", "Author", "Signature"),
         Part<StudyPlan>(
             "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget"),
-        Part<SignedJob>("Study", "Text", "Author", "Signature"),
+        Part<SignedJob>("Study", "Job", "Author", "Signature"),
 
         Part<RoundId>("Job", "Round", "Attempt"),
-        Plan<JobPlan>(), Plan<ModelPlan>(), Plan<TrainingPlan>(), Plan<ServerPlan>(), Plan<RobustPlan>(),
-        Plan<CohortRules>(), Plan<SecureAggregationPlan>(), Plan<PrivacyPlan>(), Plan<EvaluationPlan>(),
-        Plan<DeclaredColumn>(), Plan<Metric>(),
+        Part<CompiledJob>("Terms", "Settings", "Start"),
+        Part<JobTerms>("Name", "Cohort", "Study", "Settings", "Seed", "StartFrom", "Weights", "PhaseDeadline"),
+        Part<CohortRules>("Minimum", "Fraction", "Deadline", "Require", "MinimumSampleShare", "Attempts", "Patience"),
+        Part<JobStart>("Weights", "Inherited", "NominalPatients"),
+        Part<SumShape>("Ring", "Noise", "LeastHospitals", "MayQueue"),
+        Part<DeclaredColumn>("Name", "Type", "Step", "Values", "Unit", "Label", "Minimum", "Maximum", "Missing"),
+        Part<Fault>("Number", "What", "Where", "Fix"),
         Part<RoundSpec>(
             "Training", "Round", "Attempt", "Roster", "Model", "Task", "PreviousSum", "Cohort", "Ring", "Thresholds",
             "Graph", "Noise", "Deadlines"),
@@ -121,5 +114,6 @@ internal static class CoreRecords
             typeof(AggregationEvent.SurvivorSetFixed)),
     ];
 
-    private static Line Plan<T>() => Part<T>([.. SettingFields.Of(typeof(T)).Select(field => field.Property.Name)]);
+    /// <summary>The same records for a schema that holds a message only as a part of its own records.</summary>
+    public static IEnumerable<Line> Parts => Lines.Select(line => line with { Manifest = "" });
 }

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 
-namespace FedActors.Runtime.Actors;
+namespace FedActors.Hub.Rounds;
 
 /// <summary>
 /// Counts and times the rounds of this process for Prometheus. No number and no label comes from patients: a loss or a

@@ -1,8 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
 
-namespace FedActors.Hub.Gateway;
+namespace FedActors.Runtime.Membership;
 
 /// <summary>Decides from a peer's certificate and the newest members file whether the peer may connect.</summary>
 /// <param name="Identity">This member.</param>

@@ -3,24 +3,9 @@ using System.Data.Common;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using FedActors.Protocol.Identity;
+using FedActors.Runtime.Membership;
 
-namespace FedActors.Runtime.Membership;
-
-/// <summary>The hub's answer to a <see cref="JoinRequest"/>.</summary>
-public enum JoinAnswer
-{
-    /// <summary>The hub keeps the request for the office.</summary>
-    Waiting = 1,
-
-    /// <summary>The hub's members file already grants the request.</summary>
-    Admitted = 2,
-
-    /// <summary>Another key has used the invitation.</summary>
-    InvitationUsed = 3,
-
-    /// <summary>The request is not the sender's own.</summary>
-    Forged = 4,
-}
+namespace FedActors.Hub.Api;
 
 /// <summary>
 /// Keeps requests at the hub until an operator carries them to the office. The hub decides nothing: its checks only

@@ -1,7 +1,7 @@
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
-namespace FedActors.Hub.Api;
+namespace FedActors.Runtime.Commands;
 
 /// <summary>Who has sent a command to the hub.</summary>
 public sealed record Caller(string Name, Role Role)

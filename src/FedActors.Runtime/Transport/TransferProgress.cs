@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace FedActors.Hub.Gateway;
+namespace FedActors.Runtime.Transport;
 
 /// <summary>
 /// Tells people how far the transfer of a large file is: at its start, every five seconds, and at its end. It says

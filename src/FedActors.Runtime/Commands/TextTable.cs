@@ -1,4 +1,4 @@
-namespace FedActors.Hub.Api;
+namespace FedActors.Runtime.Commands;
 
 /// <summary>Formats columns of text, two spaces apart. The last column has no trailing spaces.</summary>
 public static class TextTable

@@ -4,12 +4,11 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
 
-namespace FedActors.Hub.Api;
+namespace FedActors.Runtime.Commands;
 
 /// <summary>
-/// One operator command: its arguments and its action at the hub. Each command is defined once. The management
+/// One operator command: its words, its arguments and who may run it. Each command is defined once. The management
 /// endpoint, the command line and Petabridge.Cmd are all built from this definition.
 /// </summary>
 /// <param name="Group">First word, such as <c>job</c>.</param>
@@ -35,10 +34,6 @@ public abstract record OperatorCommand(
     public string Path => $"/fed/{Group}/{Name}";
 
     public abstract Type RequestType { get; }
-
-    /// <exception cref="FaultException">The command failed or was refused.</exception>
-    public abstract IAsyncEnumerable<OperatorReply> RunAsync(
-        OperatorHub hub, OperatorRequest request, CancellationToken cancel);
 
     public abstract void AddTo(IOperatorRoutes routes);
 
@@ -78,17 +73,11 @@ public abstract record OperatorCommand(
 }
 
 /// <summary>An operator command with the type of its request.</summary>
-/// <param name="Handle">Runs the command at the hub.</param>
 public sealed record OperatorCommand<TRequest>(
-    string Group, string Name, string Description, string Example, ImmutableArray<OperatorArgument> Arguments,
-    Func<OperatorHub, TRequest, CancellationToken, IAsyncEnumerable<OperatorReply>> Handle)
+    string Group, string Name, string Description, string Example, ImmutableArray<OperatorArgument> Arguments)
     : OperatorCommand(Group, Name, Description, Example, Arguments) where TRequest : OperatorRequest
 {
     public override Type RequestType => typeof(TRequest);
-
-    public override IAsyncEnumerable<OperatorReply> RunAsync(
-        OperatorHub hub, OperatorRequest request, CancellationToken cancel) =>
-        CommandGuard.RunAsync(hub, this, request, () => Handle(hub, (TRequest)request, cancel), cancel);
 
     public override void AddTo(IOperatorRoutes routes) => routes.Add(this);
 }
@@ -110,8 +99,7 @@ public enum ArgumentKind
     Word = 1,
 
     /// <summary>
-    /// The path of a job file on the machine where the command is typed. The hub receives the file's text, and its path
-    /// for error messages.
+    /// The path of a file on the machine where the command is typed. The hub receives the file's text.
     /// </summary>
     File = 2,
 

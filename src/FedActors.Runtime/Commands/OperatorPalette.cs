@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using static FedActors.Hub.Api.OperatorRequest;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
-namespace FedActors.Hub.Api;
+namespace FedActors.Runtime.Commands;
 
 /// <summary>All operator commands of a hub.</summary>
 public static class OperatorPalette
@@ -30,52 +29,49 @@ public static class OperatorPalette
     public static ImmutableArray<OperatorCommand> All { get; } =
     [
         Query<ListDatasets>("datasets", "list", "Lists the hospitals' datasets.",
-            "datasets list", [], StudyCommands.ListDatasetsAsync).For(JobRoles),
+            "datasets list", []).For(JobRoles),
         Query<ShowDataset>("datasets", "show", "Shows the dictionary of a dataset.",
-            "datasets show stroke", [NameArgument("dataset")], StudyCommands.ShowDatasetAsync).For(JobRoles),
+            "datasets show stroke", [NameArgument("dataset")]).For(JobRoles),
         Change<ProposeStudy>("study", "propose", "Signs a study, and sends it to the data officers of its hospitals.",
-            "study propose study.conf", [], StudyCommands.ProposeAsync).For(Role.Researcher),
+            "study propose study.conf", []).For(Role.Researcher),
         Query<ListStudies>("study", "list", "Lists the studies, with each hospital's answer.",
-            "study list", [], StudyCommands.ListAsync).For(Everybody),
+            "study list", []).For(Everybody),
         Query<ShowStudy>("study", "show", "Shows a study, each hospital's answer, and the study's jobs.",
-            "study show heparin", [NameArgument("study")], StudyCommands.ShowAsync).For(Everybody),
+            "study show heparin", [NameArgument("study")]).For(Everybody),
         Change<SubmitJob>("job", "submit",
             "Signs a job, and submits it. If the job has failed, submitting the same file again resumes it. Otherwise "
                 + "a second submission changes nothing.",
-            "job submit table-1.conf --study heparin", [], JobCommands.SubmitAsync).For(Role.Researcher),
+            "job submit table-1.conf --study heparin", []).For(Role.Researcher),
         Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
-            "job list", [], JobCommands.ListAsync).For(Everybody),
+            "job list", []).For(Everybody),
         Query<ShowJob>("job", "show", "Shows a job's stage, plan and committed rounds.",
-            "job show breast-tumour", [NameOfJob], JobCommands.ShowAsync).For(JobRoles),
+            "job show breast-tumour", [NameOfJob]).For(JobRoles),
         Watch<WatchJob>("job", "watch", "Shows a job's rounds live until the job ends.",
-            "job watch breast-tumour", NameOfJob, request => request.Name).For(JobRoles),
+            "job watch breast-tumour", NameOfJob).For(JobRoles),
         Change<AbortJob>("job", "abort", "Ends a job. Committed rounds are kept. The open round is discarded.",
-            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason], JobCommands.AbortAsync)
+            "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason])
             .For(JobRoles),
         Change<PauseJob>("job", "pause",
             "Pauses a job. Committed rounds are kept. The open round is discarded. Other jobs continue.",
-            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason], JobCommands.PauseAsync),
+            "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason]),
         Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed round.",
-            "job resume breast-tumour", [NameOfJob], JobCommands.ResumeAsync),
+            "job resume breast-tumour", [NameOfJob]),
         Query<ExportJob>("job", "export",
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
                 + "describes the newest committed model.",
             "job export breast-tumour",
-            [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)],
-            JobResults.ExportAsync).AsExport().For(Role.Researcher),
+            [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)]).AsExport().For(Role.Researcher),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
-            "rounds list --job breast-tumour", [Job], RoundCommands.ListAsync).For(Everybody),
+            "rounds list --job breast-tumour", [Job]).For(Everybody),
         Query<ShowGrid>(
             "rounds", "grid", "Shows which hospitals were in each of 40 rounds, and why the others were not.",
             "rounds grid --job breast-tumour",
-            [new("round", "N", "The last round to show. Default: the newest.", ArgumentKind.Number), Job],
-            GridReport.AnswerAsync).For(Everybody),
+            [new("round", "N", "The last round to show. Default: the newest.", ArgumentKind.Number), Job]).For(Everybody),
         Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",
-            "rounds watch", Job, request => request.Job).For(JobRoles),
+            "rounds watch", Job).For(JobRoles),
         Query<ShowRound>("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",
             "rounds show 12",
-            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job],
-            RoundCommands.ShowAsync).For(JobRoles),
+            [new("round", "N", "The number of the round.", ArgumentKind.Number, IsRequired: true), Job]).For(JobRoles),
         Query<ExplainRound>("rounds", "explain",
             "Explains a round: which hospitals took part, which dropped out, when and why, and what to do.",
             "rounds explain 12",
@@ -84,74 +80,60 @@ public static class OperatorPalette
                     "The number of the round. Default: the open round, else the last one.", ArgumentKind.Number),
                 Job,
                 new("last", "", "Show only the last failed attempt.", ArgumentKind.Switch),
-            ], RoundCommands.ExplainAsync).For(JobRoles),
+            ]).For(JobRoles),
         Query<ListHospitals>("hospitals", "list",
             "Lists the federation's hospitals, their state, and when the hub last heard from each.",
-            "hospitals list", [], NodeCommands.ListHospitalsAsync).For(Everybody),
+            "hospitals list", []).For(Everybody),
         Query<ShowHospital>("hospitals", "show", "Shows a hospital's state and its part in a job's rounds.",
-            "hospitals show berlin", [NameOfHospital, Job], NodeCommands.ShowHospitalAsync),
+            "hospitals show berlin", [NameOfHospital, Job]),
         Change<SuspendHospital>("hospitals", "suspend", "Suspends a hospital: no round invites it until it is resumed.",
-            "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason], NodeCommands.SuspendAsync),
+            "hospitals suspend berlin --reason \"new scanner\"", [NameOfHospital, Reason]),
         Change<ResumeHospital>("hospitals", "resume", "Resumes a suspended hospital: rounds invite it again.",
-            "hospitals resume berlin", [NameOfHospital], NodeCommands.ResumeAsync),
+            "hospitals resume berlin", [NameOfHospital]),
         Query<ShowCluster>("cluster", "show", "Lists the hub's nodes, their roles, and the leading node.",
-            "cluster show", [], NodeCommands.ShowClusterAsync),
+            "cluster show", []),
         Query<ShowPrivacy>("privacy", "status",
             "Shows the privacy guarantee of each job. The amount that a hospital has spent is in the "
                 + "hospital's own ledger.",
-            "privacy status", [], JobCommands.PrivacyAsync),
+            "privacy status", []),
         Query<VerifyAudit>("audit", "verify", "Checks the jobs' journals and newest models for changes.",
             "audit verify --job breast-tumour",
             [
                 Job with { Description = "The name of the job. Default: all jobs." },
                 new("link", "HASH", "Check that the journal still has a link that 'audit verify' printed earlier.",
                     ArgumentKind.Option),
-            ], AuditCommands.VerifyAsync).For(Role.Operator, Role.Auditor),
+            ]).For(Role.Operator, Role.Auditor),
         Query<ListTrail>("audit", "list", "Lists who did what at the hub: every change, export and refusal.",
             "audit list --since 2027-01-31 --identity auditor",
             [
                 new("since", "DAY", "The first day, in UTC. Default: the beginning.", ArgumentKind.Option),
                 new("person", "NAME", "Only the commands of this person.", ArgumentKind.Option),
-            ], MemberCommands.ListTrailAsync).AsExport().For(Role.Auditor),
+            ]).AsExport().For(Role.Auditor),
         Query<ListMembers>("members", "list", "Lists the members in the hub's members file, and the fingerprint.",
-            "members list", [], MemberCommands.ListAsync).For(Everybody),
+            "members list", []).For(Everybody),
         Query<PullRequests>("members", "pull", "Gets the requests to join or renew that wait for the office.",
-            "members pull", [], MemberCommands.PullAsync).AsExport(),
+            "members pull", []).AsExport(),
         Change<PushMembers>("members", "push", "Gives the hub a new members file from the office.",
             "members push members.json",
-            [new("file", "FILE", "The members file.", ArgumentKind.File, IsRequired: true)], MemberCommands.PushAsync),
+            [new("file", "FILE", "The members file.", ArgumentKind.File, IsRequired: true)]),
     ];
 
     /// <summary>The command that a request belongs to.</summary>
     public static OperatorCommand Find(OperatorRequest request) =>
         All.Single(command => command.RequestType == request.GetType());
 
-    /// <inheritdoc cref="OperatorCommand.RunAsync"/>
-    public static IAsyncEnumerable<OperatorReply> RunAsync(
-        OperatorHub hub, OperatorRequest request, CancellationToken cancel) =>
-        Find(request).RunAsync(hub, request, cancel);
-
-    private delegate Task<OperatorReply> Answer<in T>(OperatorHub hub, T request, CancellationToken cancel);
-
     private static OperatorArgument NameArgument(string thing) =>
         new("name", "NAME", $"The {thing}'s name.", ArgumentKind.Word, IsRequired: true);
 
-    private static OperatorCommand<T> Query<T>(string group, string name, string description, string example,
-        ImmutableArray<OperatorArgument> arguments, Answer<T> answer) where T : OperatorRequest =>
-        new(group, name, description, example, arguments, (hub, request, cancel) => Once(answer(hub, request, cancel)));
+    private static OperatorCommand<T> Query<T>(
+        string group, string name, string description, string example, ImmutableArray<OperatorArgument> arguments)
+        where T : OperatorRequest => new(group, name, description, example, arguments);
 
-    private static OperatorCommand<T> Change<T>(string group, string name, string description, string example,
-        ImmutableArray<OperatorArgument> arguments, Answer<T> answer) where T : OperatorRequest =>
-        Query(group, name, description, example, arguments, answer) with { IsChange = true };
+    private static OperatorCommand<T> Change<T>(
+        string group, string name, string description, string example, ImmutableArray<OperatorArgument> arguments)
+        where T : OperatorRequest => new(group, name, description, example, arguments) { IsChange = true };
 
-    private static OperatorCommand<T> Watch<T>(string group, string name, string description, string example,
-        OperatorArgument argument, Func<T, string?> job) where T : OperatorRequest =>
-        new(group, name, description, example, [argument],
-            (hub, request, cancel) => RoundCommands.WatchAsync(hub, job(request), cancel))
-        { IsStream = true };
-
-    private static async IAsyncEnumerable<OperatorReply> Once(Task<OperatorReply> reply)
-    {
-        yield return await reply;
-    }
+    private static OperatorCommand<T> Watch<T>(
+        string group, string name, string description, string example, OperatorArgument argument)
+        where T : OperatorRequest => new(group, name, description, example, [argument]) { IsStream = true };
 }

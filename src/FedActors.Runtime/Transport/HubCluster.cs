@@ -5,14 +5,12 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Remote.Transport.DotNetty;
-using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using Member = Akka.Cluster.Member;
 
-namespace FedActors.Hub.Cluster;
+namespace FedActors.Runtime.Transport;
 
 /// <summary>
 /// The Akka cluster of a hub: its nodes, and the hospitals that are members. It reads only FedActors' own messages,
@@ -32,10 +30,10 @@ public static class HubCluster
     // Only FedActors' own messages are read, from any sender. RefusingSerializer explains why.
     private const string Refusing = """
         akka.actor.serializers {
-          proto = "FedActors.Actors.Transport.RefusingProtobuf, FedActors.Actors"
-          akka-misc = "FedActors.Actors.Transport.RefusingControl, FedActors.Actors"
-          primitive = "FedActors.Actors.Transport.RefusingPrimitives, FedActors.Actors"
-          akka-system-msg = "FedActors.Actors.Transport.RefusingSystemMessages, FedActors.Actors"
+          proto = "FedActors.Runtime.Transport.RefusingProtobuf, FedActors.Runtime"
+          akka-misc = "FedActors.Runtime.Transport.RefusingControl, FedActors.Runtime"
+          primitive = "FedActors.Runtime.Transport.RefusingPrimitives, FedActors.Runtime"
+          akka-system-msg = "FedActors.Runtime.Transport.RefusingSystemMessages, FedActors.Runtime"
         }
         """;
 
@@ -99,7 +97,7 @@ public static class HubCluster
               remote {
                 log-remote-lifecycle-events = off
                 dot-netty.tcp {
-                  transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Actors"
+                  transport-class = "{{typeof(ClusterTransport).FullName}}, FedActors.Runtime"
                   hostname = "{{(plan.Listen.Length > 0 ? plan.Listen : plan.Self.Host)}}"
                   public-hostname = "{{plan.Self.Host}}"
                   port = {{plan.Self.Port}}

@@ -1,8 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
+using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
+using FedActors.Runtime.Transport;
 
-namespace FedActors.Runtime.Transport;
+namespace FedActors.Hub.Cluster;
 
 /// <summary>
 /// One end of a session between two nodes of a hub. Sends messages in pieces, and limits the number of unconfirmed
@@ -19,10 +21,7 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
 
     public void Say(long conversation, IWireMessage message)
     {
-        var pieces = message is SupervisionProtocol.IControlMessage control
-            ? end.Seal(conversation, ControlSerializer.Manifest, ControlSerializer.Write(control))
-            : WireSerializer.Seal(end, conversation, message);
-        foreach (var piece in pieces)
+        foreach (var piece in Seal(conversation, message))
             _due.Enqueue(piece);
         Flow();
     }
@@ -39,10 +38,13 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
     /// <param name="reason">Why it cannot be read.</param>
     public static bool TryRead(
         SessionStep.Whole whole, [NotNullWhen(true)] out IWireMessage? message,
-        [NotNullWhen(false)] out string? reason) =>
-        whole.Manifest == ControlSerializer.Manifest
-            ? ControlSerializer.TryRead(whole.Bytes, out message, out reason)
-            : WireSerializer.TryRead(whole.Manifest, whole.Bytes, out message, out reason);
+        [NotNullWhen(false)] out string? reason)
+    {
+        if (whole.Manifest == ControlSerializer.Manifest)
+            return ControlSerializer.TryRead(whole.Bytes, out message, out reason);
+        var schema = ClusterSchema.Records.Find(whole.Manifest) is null ? WireSchema.Records : ClusterSchema.Records;
+        return WireSerializer.TryRead(schema, whole.Manifest, whole.Bytes, out message, out reason);
+    }
 
     /// <summary>Confirms the received pieces. Not signed: a forged pulse can only speed up the sender.</summary>
     public void Pulse()
@@ -55,6 +57,16 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
     {
         _heardThere = Math.Max(_heardThere, pulse.Heard);
         Flow();
+    }
+
+    private IReadOnlyList<SessionProtocol.Envelope> Seal(long conversation, IWireMessage message)
+    {
+        if (message is SupervisionProtocol.IControlMessage control)
+            return end.Seal(conversation, ControlSerializer.Manifest, ControlSerializer.Write(control));
+        if (message is not SupervisionProtocol.ISessionMessage)
+            return WireSerializer.Seal(end, conversation, message);
+        var (manifest, codec) = ClusterSchema.Records.Of(message);
+        return end.Seal(conversation, manifest, codec.ToBytes(message));
     }
 
     private void Flow()

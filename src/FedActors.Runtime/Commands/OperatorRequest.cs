@@ -1,11 +1,9 @@
 using System.Text;
 using System.Text.Json.Serialization;
-using FedActors.Core.Faults;
-using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;
 
-namespace FedActors.Hub.Api;
+namespace FedActors.Runtime.Commands;
 
 /// <summary>
 /// What an operator asks of a hub. Each command has its own request. <see cref="OperatorPalette"/> describes the
@@ -13,7 +11,7 @@ namespace FedActors.Hub.Api;
 /// </summary>
 public abstract record OperatorRequest
 {
-    /// <param name="Signed">A <see cref="Core.Studies.SignedStudy"/> as <see cref="Storage.StudyJson"/>.</param>
+    /// <param name="Signed">A <see cref="Protocol.Studies.SignedStudy"/> as <see cref="Storage.StudyJson"/>.</param>
     public sealed record ProposeStudy(string Signed) : OperatorRequest;
 
     public sealed record ListStudies : OperatorRequest;
@@ -24,9 +22,9 @@ public abstract record OperatorRequest
 
     public sealed record ShowDataset(string Name) : OperatorRequest;
 
-    /// <param name="Signed">A <see cref="Core.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
+    /// <param name="Signed">A <see cref="Protocol.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
     /// <param name="FilePath">The path of the job's file, for error messages.</param>
-    /// <param name="WithWeights">As <see cref="SchedulerProtocol.Submit.WithWeights"/>.</param>
+    /// <param name="WithWeights">Whether the client can upload the weights that the job names.</param>
     public sealed record SubmitJob(
         string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file",
         [property: JsonPropertyName("with-weights")] bool WithWeights = false)
