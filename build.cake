@@ -16,24 +16,19 @@ Task("Clean").Does(() =>
     CleanDirectories($"tests/*/bin/{configuration}");
 });
 
-Task("Restore").Does(() => DotNetRestore(solution));
-
-// Only the layout. The build enforces the analyzers and the code style.
+// The layout, the analyzers and the code style. An ordinary build runs none of them.
 Task("Lint").Does(() =>
 {
     if (StartProcess("dotnet", "format whitespace --folder --include src/ tests/ --verify-no-changes") != 0)
         throw new CakeException("Some files are not formatted. Run: dotnet format whitespace --folder");
+    foreach (var project in new[] { solution, "tests/FedActors.Images.Tests" })
+        BuildProject(project, isLint: true);
 });
 
-Task("Build").IsDependentOn("Restore").Does(() => DotNetBuild(solution, new DotNetBuildSettings
-{
-    Configuration = configuration,
-    NoRestore = true,
-    MSBuildSettings = new DotNetMSBuildSettings { TreatAllWarningsAs = MSBuildTreatAllWarningsAs.Error },
-}));
+Task("Build").Does(() => BuildProject(solution, isLint: false));
 
-// The tests that need only the .NET SDK.
-Task("Test").IsDependentOn("Lint").IsDependentOn("Build").Does(() =>
+// The quick tests that need only the .NET SDK.
+Task("Test").IsDependentOn("Build").Does(() =>
     DotNetTest(solution, new DotNetTestSettings { Configuration = configuration, NoBuild = true }));
 
 // All other tests: see tests/README.md. Each part runs even if an earlier one failed.
@@ -52,7 +47,7 @@ Task("ExtendedTests").IsDependentOn("Build").DeferOnError()
     });
 
 // Runs the fault simulator with new seeds for --minutes=N. With --seed=N, it repeats one run and prints every move.
-Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Core.Tests", new DotNetTestSettings
+Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
@@ -75,12 +70,12 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
     EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
 }));
 
-// Writes the job settings into hocon/reference.conf, and the commands into docs/commands.md.
+// Writes the job settings into hocon/reference.conf, the commands into docs/commands.md, and the faults into docs/errors.md.
 Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "Reference_conf_follows_from_the_settings|Commands_md_follows_from_the_commands",
+    Filter = "Reference_conf_follows_from_the_settings|Commands_md_follows_from_the_commands|Errors_md_follows_from_the_faults",
     EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
 }));
 
@@ -112,7 +107,7 @@ Task("Soak").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.EndTo
     },
 }));
 
-Task("Default").IsDependentOn("Test").IsDependentOn("Samples");
+Task("Default").IsDependentOn("Lint").IsDependentOn("Test").IsDependentOn("Samples");
 
 RunTarget(target);
 
@@ -121,4 +116,13 @@ void TestOutsideSolution(string project) => DotNetTest(project, new DotNetTestSe
 {
     Configuration = configuration,
     Filter = "TestCategory!=Measurement",
+});
+
+// The programs are compiled ahead, because the extended tests start them hundreds of times.
+void BuildProject(string project, bool isLint) => DotNetBuild(project, new DotNetBuildSettings
+{
+    Configuration = configuration,
+    MSBuildSettings = new DotNetMSBuildSettings { TreatAllWarningsAs = MSBuildTreatAllWarningsAs.Error }
+        .WithProperty("Ahead", "true")
+        .WithProperty("Lint", isLint ? "true" : "false"),
 });

@@ -67,7 +67,7 @@ internal static class ConnectionBench
                 };
                 var done = new TaskCompletionSource();
                 var aggregator = system.ActorOf(Props.Create<Aggregator>(files, request, done));
-                var name = HospitalFiles.NameUpload(request);
+                var name = request.File!.Value;
                 await client.SendAsync(name, 0, bytes, (offset, _) => Task.FromResult(ByteString.Own(
                     update.AsMemory((int)offset, (int)Math.Min(ChunkSize, bytes - offset)))), default);
                 await done.Task;

@@ -282,7 +282,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
     private static async Task<JsonNode> Ask(Node hub, OperatorRequest request)
     {
-        await foreach (var reply in OperatorPalette.RunAsync(hub.Operators!, request, CancellationToken.None))
+        await foreach (var reply in HubCommands.RunAsync(hub.Operators!, request, CancellationToken.None))
             return reply.ReadJson();
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }

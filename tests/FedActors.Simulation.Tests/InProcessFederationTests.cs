@@ -397,7 +397,7 @@ public sealed class InProcessFederationTests
 
         var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small() with { Seed = 8 }, Plans.Sites()));
 
-        Assert.That(fault!.Faults.Single().Number, Is.EqualTo(SimulationFaults.OutputHoldsAnotherJob));
+        Assert.That(fault!.Faults.Single().Number, Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
     }
 
     [Test]

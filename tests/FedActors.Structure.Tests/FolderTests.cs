@@ -11,37 +11,15 @@ namespace FedActors.Structure.Tests;
 [Category("Slow")]
 public sealed class FolderTests
 {
-    private const string ImplicitUsings = """
-        global using System;
-        global using System.Collections.Generic;
-        global using System.IO;
-        global using System.Linq;
-        global using System.Net.Http;
-        global using System.Threading;
-        global using System.Threading.Tasks;
-        """;
+    // Images stands outside the solution, so this test has none of its packages.
+    private static IEnumerable<string> Projects => Source.Projects.Except(["Images"]);
 
-    // Source generators do not run here, so their partial methods have no body.
-    private const string MissingBody = "CS8795";
-
-    // "." is the project's own folder.
-    [TestCase("FedActors.Core", "FedActors.Core",
-        "Faults Numerics Identity Jobs Privacy Aggregation SecureAggregation Evaluation Studies Rounds Approvals "
-            + "Machines Hub Hospital")]
-    [TestCase("FedActors.Analyses", "FedActors.Analyses",
-        "Numerics Tables Formulas Models Groups Checks Describe Training Regression Survival Validation Export .")]
-    [TestCase("FedActors.Data", "FedActors.Data", "Queries Drafting Programs .")]
-    [TestCase("FedActors.Actors", "FedActors.Actors",
-        "Configuration Logs Storage Site . Membership Transport Api Operations Backups")]
-    [TestCase("FedActors.Node", "fedactors-node", "Officer Roles Monitoring Management Consoles Hosting .")]
-    public void Each_folder_uses_only_the_folders_before_it(string project, string assembly, string order)
+    [TestCaseSource(nameof(Projects))]
+    public void The_folders_of_a_project_form_no_circle(string project)
     {
-        var source = Path.Combine(Checkout.Root, "src", project);
-        var files = ProjectTests.FindFiles(source, "*.cs")
-            .Select(file => Parse(Path.GetRelativePath(source, file), File.ReadAllText(file))).ToList();
+        var source = Source.Of(project);
 
-        Assert.That(files.Select(FindFolder).Distinct(), Is.EquivalentTo(order.Split(' ')));
-        Assert.That(string.Join('\n', FindBackwardUses(assembly, files, order.Split(' '))), Is.Empty);
+        Assert.That(string.Join('\n', FindCircles(source.Compilation, source.Files)), Is.Empty);
     }
 
     [TestCase("Trainer? Field;")]
@@ -50,60 +28,61 @@ public sealed class FolderTests
     [TestCase("int Extend() => 1.Twice();")]
     public void A_circle_without_a_using_is_found(string member)
     {
-        var outer = Parse("Trainer.cs", """
+        var outer = Source.Parse("Trainer.cs", """
             namespace Sample;
             class Trainer { public const int Constant = 1; Programs.Choice? Choice; }
             static class Numbers { public static int Twice(this int number) => 2 * number; }
             """);
-        var inner = Parse("Programs/Choice.cs", $"namespace Sample.Programs; class Choice {{ {member} }}");
+        var inner = Source.Parse("Programs/Choice.cs", $"namespace Sample.Programs; class Choice {{ {member} }}");
 
-        Assert.That(FindBackwardUses("Sample", [outer, inner], ["Programs", "."]),
-            Is.Not.Empty.And.All.StartsWith("Programs/Choice.cs uses"));
+        var circles = FindCircles(Source.Compile("Sample", [outer, inner]), [outer, inner]);
+
+        Assert.That(circles, Has.Some.StartsWith("Programs -> .: Programs/Choice.cs uses"));
     }
 
-    private static SortedSet<string> FindBackwardUses(string assembly, List<SyntaxTree> files, string[] order)
+    // One line for each arrow between folders that lies on a circle, with the uses that make it.
+    private static List<string> FindCircles(CSharpCompilation compilation, ImmutableArray<SyntaxTree> files)
     {
-        var compilation = Compile(assembly, files);
-        var found = new SortedSet<string>();
-        foreach (var file in files)
-        {
-            var later = order.SkipWhile(folder => folder != FindFolder(file)).Skip(1).ToHashSet();
-            var model = compilation.GetSemanticModel(file);
-            foreach (var name in file.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>())
-            {
-                if (FindDeclaration(model, name) is { } used && later.Contains(FindFolder(used)))
-                    found.Add($"{file.FilePath} uses {name} of {used.FilePath}");
-            }
-        }
-        return found;
+        var errors = compilation.GetDeclarationDiagnostics().Where(found => found.Severity == DiagnosticSeverity.Error);
+        Assert.That(errors, Is.Empty, "A name that the compiler cannot resolve could hide a circle.");
+
+        var uses = files.AsParallel().SelectMany(file => ListUses(compilation, file, files)).Distinct().ToList();
+        var arrows = uses.ToLookup(use => use.From, use => use.To);
+        return
+        [
+            .. from use in uses
+               where Reaches(arrows, use.To, use.From, [])
+               group use.Text by $"{use.From} -> {use.To}" into arrow
+               orderby arrow.Count()
+               select $"{arrow.Key}: {string.Join("; ", arrow.Order().Take(4))} ({arrow.Count()} uses)",
+        ];
     }
 
-    // Null for a name from another assembly. Namespaces and anonymous types belong to no single file.
-    private static SyntaxTree? FindDeclaration(SemanticModel model, SimpleNameSyntax name)
+    private static bool Reaches(ILookup<string, string> arrows, string from, string to, HashSet<string> seen) =>
+        from == to || (seen.Add(from) && arrows[from].Any(next => Reaches(arrows, next, to, seen)));
+
+    private static IEnumerable<Use> ListUses(
+        CSharpCompilation compilation, SyntaxTree file, ImmutableArray<SyntaxTree> written)
+    {
+        var model = compilation.GetSemanticModel(file);
+        foreach (var name in file.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>())
+        {
+            var type = FindType(model, name);
+            var used = type?.Locations.Select(place => place.SourceTree).FirstOrDefault(written.Contains!);
+            if (used is not null && Source.FindFolder(used) != Source.FindFolder(file))
+                yield return new Use(
+                    Source.FindFolder(file), Source.FindFolder(used), $"{file.FilePath} uses {type!.Name}");
+        }
+    }
+
+    // Namespaces and anonymous types belong to no single file.
+    private static INamedTypeSymbol? FindType(SemanticModel model, SimpleNameSyntax name)
     {
         var meaning = model.GetSymbolInfo(name);
         var symbol = meaning.Symbol ?? meaning.CandidateSymbols.FirstOrDefault();
         var type = symbol as INamedTypeSymbol ?? symbol?.ContainingType;
-        if (type is null || type.IsAnonymousType)
-            return null;
-        return type.OriginalDefinition.Locations.FirstOrDefault()?.SourceTree;
+        return type is { IsAnonymousType: false } ? type.OriginalDefinition : null;
     }
 
-    private static CSharpCompilation Compile(string assembly, List<SyntaxTree> files)
-    {
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Where(file => Path.GetFileNameWithoutExtension(file) != assembly)
-            .Select(file => MetadataReference.CreateFromFile(file));
-        var compilation = CSharpCompilation.Create(assembly, [.. files, Parse("Usings.cs", ImplicitUsings)], references,
-            new CSharpCompilationOptions(OutputKind.ConsoleApplication, allowUnsafe: true));
-        var errors = compilation.GetDeclarationDiagnostics()
-            .Where(found => found.Severity == DiagnosticSeverity.Error && found.Id != MissingBody);
-        Assert.That(errors, Is.Empty, "A name that the compiler cannot resolve could hide a circle.");
-        return compilation;
-    }
-
-    private static SyntaxTree Parse(string path, string text) =>
-        CSharpSyntaxTree.ParseText(text, path: path.Replace('\\', '/'));
-
-    private static string FindFolder(SyntaxTree file) => file.FilePath.Split('/') is [var top, _, ..] ? top : ".";
+    private sealed record Use(string From, string To, string Text);
 }

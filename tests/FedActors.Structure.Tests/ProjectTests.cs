@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Text.Json.Nodes;
 using System.Xml.Linq;
 
 namespace FedActors.Structure.Tests;
@@ -7,54 +6,78 @@ namespace FedActors.Structure.Tests;
 /// <summary>Checks what each project references, ships and compiles.</summary>
 public sealed class ProjectTests
 {
-    private static readonly string Root = Checkout.Root;
-
+    // The table of docs/architecture.md.
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
-        ["Core"] = [],
-        ["Actors"] = ["Core"],
+        ["Protocol"] = [],
+        ["Core"] = ["Protocol"],
         ["Analyses"] = ["Core"],
         ["Data"] = ["Analyses"],
-        ["CommandLine"] = ["Core"],
-        ["Node"] = ["Actors", "Data", "PetabridgeCmd", "Reports"],
-        ["PetabridgeCmd"] = ["Actors", "PetabridgeStub"],
         ["Reports"] = ["Analyses"],
-        ["Simulation"] = ["Actors", "Data", "Reports"],
+        ["Runtime"] = ["Protocol"],
+        ["Hub"] = ["Core", "Runtime"],
+        ["Hospital"] = ["Core", "Runtime", "Data", "Reports"],
+        ["Client"] = ["Runtime", "Data", "Reports"],
+        ["Node"] = ["Hub", "Hospital", "PetabridgeCmd"],
+        ["Simulation"] = ["Hub", "Hospital", "Client"],
+        ["CommandLine"] = ["Protocol"],
         ["Cli"] = ["CommandLine", "Node", "Simulation"],
         ["Images"] = ["CommandLine", "Data"],
+        ["PetabridgeCmd"] = ["Hub", "PetabridgeStub"],
     };
 
     [Test]
     public void Every_project_in_src_references_exactly_the_allowed_projects()
     {
-        var projects = FindFiles("src", "*.csproj").ToList();
-        Assert.That(projects.Select(Shorten), Is.EquivalentTo(Arrows.Keys));
-        foreach (var project in projects)
+        Assert.That(Source.Projects, Is.EquivalentTo(Arrows.Keys));
+        foreach (var project in Source.Projects)
         {
-            var references = ReadItems(XDocument.Load(project), "ProjectReference").Select(Shorten);
-            Assert.That(references, Is.EquivalentTo(Arrows[Shorten(project)]), project);
+            var references = Source.Of(project).ReadItems("ProjectReference").Select(Source.Shorten);
+            Assert.That(references, Is.EquivalentTo(Arrows[project]), project);
         }
     }
 
-    [TestCase("fedactors-node",
-        "FedActors.Core", "FedActors.Actors", "FedActors.Analyses", "FedActors.Data", "FedActors.Reports")]
-    [TestCase("FedActors.Actors", "FedActors.Core")]
-    [TestCase("FedActors.Analyses", "FedActors.Core")]
-    public void The_compiled_node_uses_neither_the_simulation_nor_the_command_line(string part, params string[] allowed)
+    [Test]
+    public void No_project_in_src_sees_the_internals_of_another()
     {
-        var used = Assembly.Load(part).GetReferencedAssemblies().Select(assembly => assembly.Name!)
-            .Where(name => name.StartsWith("FedActors", StringComparison.OrdinalIgnoreCase));
-        Assert.That(used, Is.EquivalentTo(allowed));
+        var assemblies = Source.Projects.Select(project => Source.Of(project).AssemblyName);
+        var friends = Source.Projects.SelectMany(project => Source.Of(project).ReadItems("InternalsVisibleTo"));
+        var names = Source.Projects.SelectMany(project => Source.Of(project).ListNames()).Select(name => name.Name);
+
+        Assert.That(friends.Intersect(assemblies), Is.Empty);
+        Assert.That(names, Has.None.StartsWith("InternalsVisibleTo"));
     }
 
-    // A lock file also lists the packages that come through other projects and packages.
-    [TestCase("FedActors.Images")]
-    public void A_program_for_images_ships_neither_Akka_nor_Npgsql(string project)
+    // A lock file also lists the projects and packages that come through others.
+    [TestCase("src/FedActors.Hub", "^fedactors[.](analyses|data|reports)$")]
+    [TestCase("src/FedActors.Node", "^fedactors[.](client|simulation)$")]
+    [TestCase("src/FedActors.Images", "^(akka|npgsql)")]
+    [TestCase("tests/FedActors.Protocol.Tests", "^(akka|fedactors[.]core$)")]
+    [TestCase("tests/FedActors.Core.Tests", "^(akka|fedactors[.]analyses$)")]
+    [TestCase("tests/FedActors.Analyses.Tests", "^akka")]
+    [TestCase("tests/FedActors.Data.Tests", "^akka")]
+    [TestCase("tests/FedActors.Reports.Tests", "^akka")]
+    [TestCase("tests/FedActors.Runtime.Tests", "^fedactors[.](core|hub|hospital|client)$")]
+    [TestCase("tests/FedActors.Hub.Tests", "^fedactors[.](analyses|hospital|client)$")]
+    [TestCase("tests/FedActors.Hospital.Tests", "^fedactors[.](hub|client)$")]
+    [TestCase("tests/FedActors.Client.Tests", "^fedactors[.](hub|hospital)$")]
+    public void A_project_does_not_build_what_it_does_not_need(string project, string forbidden)
     {
-        var locked = JsonNode.Parse(File.ReadAllText(Path.Combine(Root, "src", project, "packages.lock.json")))!;
-        var packages = locked["dependencies"]!.AsObject()
-            .SelectMany(framework => framework.Value!.AsObject(), (_, package) => package.Key);
-        Assert.That(packages, Does.Contain("JpegLibrary").And.None.Match("^(Akka|Npgsql)"));
+        var locked = JsonNode.Parse(File.ReadAllText(Path.Combine(Checkout.Root, project, "packages.lock.json")))!;
+        var used = locked["dependencies"]!.AsObject()
+            .SelectMany(framework => framework.Value!.AsObject(), (_, package) => package.Key.ToLowerInvariant());
+
+        Assert.That(used, Does.Contain("fedactors.protocol").And.None.Match(forbidden));
+    }
+
+    [TestCase("Protocol")]
+    [TestCase("Core")]
+    [TestCase("Analyses")]
+    public void A_pure_project_uses_only_the_base_library_and_MathNet(string project)
+    {
+        var used = Assembly.Load($"FedActors.{project}").GetReferencedAssemblies().Select(assembly => assembly.Name);
+
+        Assert.That(used, Has.All.Match("^(System|MathNet|FedActors)"));
     }
 
     // The SDK compiles the files in a project's folder by itself. So only other files need a Compile item.
@@ -63,20 +86,11 @@ public sealed class ProjectTests
     public void No_project_compiles_a_file_of_another_project(string folder)
     {
         string[] patterns = ["*.csproj", "*.props", "*.targets"];
-        var files = patterns
-            .SelectMany(pattern => FindFiles(folder, pattern).Concat(Directory.GetFiles(Root, pattern)));
+        var files = patterns.SelectMany(
+            pattern => Source.FindFiles(folder, pattern).Concat(Directory.GetFiles(Checkout.Root, pattern)));
+
         foreach (var file in files)
-            Assert.That(ReadItems(XDocument.Load(file), "Compile"), Is.Empty, file);
-        Assert.That(FindFiles(folder, "*.cs").Where(file => new FileInfo(file).LinkTarget is not null), Is.Empty);
+            Assert.That(XDocument.Load(file).Descendants("Compile").Attributes("Include"), Is.Empty, file);
+        Assert.That(Source.FindFiles(folder, "*.cs").Where(file => new FileInfo(file).LinkTarget is not null), Is.Empty);
     }
-
-    /// <summary>The files below a folder of the repository, except those that a build has made.</summary>
-    internal static IEnumerable<string> FindFiles(string folder, string pattern) =>
-        Directory.EnumerateFiles(Path.Combine(Root, folder), pattern, SearchOption.AllDirectories).Where(file =>
-            !Path.GetRelativePath(Root, file).Split(Path.DirectorySeparatorChar).Any(part => part is "bin" or "obj"));
-
-    private static IEnumerable<string> ReadItems(XDocument project, string kind) =>
-        project.Descendants(kind).Attributes("Include").Select(include => include.Value);
-
-    private static string Shorten(string projectFile) => projectFile.Split('.')[^2];
 }

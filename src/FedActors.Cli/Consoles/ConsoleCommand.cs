@@ -72,7 +72,7 @@ internal static class ConsoleCommand
         }
 
         FaultException Unavailable(string what, string fix) =>
-            new(new Fault(NodeFaults.ConsoleUnavailable, what, node.File, fix));
+            new(new Fault(ConsoleFaults.ConsoleUnavailable, what, node.File, fix));
     }
 
     private static bool IsRunning(NodePlan node)

@@ -12,95 +12,60 @@ using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>
-/// What <c>job.model.from</c> names: the result of a regression, or of a training. A hub reads no files, so a
-/// submission replaces the folder with a section that says the same.
-/// </summary>
+/// <summary>What <c>job.model.from</c> names: the folder with the result of a regression, or of a training. No node
+/// reads that folder, so the job's settings get its content.</summary>
 public sealed class FinishedModel
 {
     public const string Key = "from";
 
-    private static readonly string[] Keys = ["target", "prediction", "columns", "model", "weights"];
+    private readonly JobResult _result;
 
-    // Either a score's target, prediction and columns, or a model's description and the SHA-256 of its weights.
-    private readonly JsonObject _section;
+    private FinishedModel(JobResult result) => _result = result;
 
-    private FinishedModel(JsonObject section) => _section = section;
+    /// <summary>Null for a regression.</summary>
+    public GlobalModel? Weights { get; private init; }
 
-    /// <summary>Null for a regression, and if the job gives only their SHA-256.</summary>
-    public StartWeights? Weights { get; private init; }
-
-    /// <summary>A line for a job file that replaces the folder.</summary>
-    public string WriteLine() => $"job.model.{HoconWriter.WriteLine(Key, _section)}";
+    /// <summary>Null for a regression.</summary>
+    public ModelPlan? Model { get; private init; }
 
     /// <param name="model">The section <c>job.model</c>.</param>
     /// <exception cref="FaultException">FA-4008: there is no such result, or it has no model.</exception>
-    internal static FinishedModel Read(HoconReader model, bool mayOpenFiles)
+    internal static FinishedModel Read(HoconReader model)
     {
-        if (model.HasSection(Key))
-        {
-            var section = model.Section(Key);
-            var given = Keys.Where(section.Has).Select(key => KeyValuePair.Create(key, (JsonNode?)section.Text(key)));
-            var finished = new FinishedModel(new JsonObject(given));
-            section.Done();
-            return finished;
-        }
-        if (!mayOpenFiles)
-            throw Refuse(model, "A hub reads no files of a job.", "Send the job with 'fedactors job run'.");
+        var folder = model.FilePath(Key);
         try
         {
-            return ReadFolder(model, model.FilePath(Key));
+            return ReadFolder(model, folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException || IsDamage(e))
         {
-            throw Refuse(model, $"'{model.FilePath(Key)}' holds no result that can be read.",
+            throw Refuse(model, $"'{folder}' holds no result that can be read.",
                 "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file.");
         }
     }
 
-    /// <summary>The plan with this model. A regression goes into the analysis's settings instead.</summary>
-    /// <exception cref="FaultException">FA-4008: the section is damaged.</exception>
-    internal JobPlan AddTo(JobPlan plan, HoconReader model, JsonObject settings)
+    /// <summary>The settings with this model. A regression becomes their prediction.</summary>
+    /// <param name="model">The section <c>job.model</c>.</param>
+    /// <exception cref="FaultException">FA-4008: the settings have a prediction of their own.</exception>
+    internal ValidateSettings AddTo(ValidateSettings settings, HoconReader model)
     {
-        var given = SettingReader.Read<ModelPlan>(model);
-        var programSettings = ProgramSettingsSection.Read(model.Section("settings"));
-        model.Done();
-        if (_section["prediction"] is { } prediction)
+        if (_result.Score is not { } score)
+            return settings with { Model = settings.Model with { Description = _result.Model!.ToJsonString() } };
+        if (settings.Prediction is not null)
+            throw Refuse(model, "The job names both a prediction and a model.", "Remove one of them.");
+        return settings with
         {
-            if (!settings.TryAdd("prediction", prediction.DeepClone()))
-                throw Refuse(model, "The job names both a prediction and a model.", "Remove one of them.");
-            settings.TryAdd("target", _section["target"]?.DeepClone());
-            if (_section["columns"] is { } columns)
-                settings[Score.ColumnsKey] = columns.DeepClone();
-            return plan;
-        }
-        try
-        {
-            var trained = ModelSettings.Read(JsonNode.Parse((string)_section["model"]!)!);
-            trained = Preparation.Of(trained).In(trained with { Program = given.Program, Settings = programSettings });
-            _ = trained.Layout;
-            var weights = Digest.TryParse((string)_section["weights"]!, out var hash)
-                ? hash
-                : throw new FormatException();
-            return plan with { Model = trained, Start = weights };
-        }
-        // Another party may have written the section.
-        catch (Exception e) when (IsDamage(e))
-        {
-            throw Refuse(model, "The description of the model is damaged.", "Name the folder of a result.");
-        }
+            Target = settings.Target ?? score.Target,
+            Prediction = score.Prediction,
+            PredictionColumns = [.. score.Columns],
+        };
     }
 
     private static FinishedModel ReadFolder(HoconReader model, string folder)
     {
         var result = JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
-        if (result.Score is { } score)
-            return new FinishedModel(new JsonObject
-            {
-                ["target"] = score.Target,
-                ["prediction"] = score.Prediction,
-                ["columns"] = JsonSerializer.Serialize(score.Columns, ResultJson.Compact),
-            });
+        if (result.Score is not null)
+            return new FinishedModel(result);
         if (result.Model is not { } description)
             throw Refuse(model, "The result has no model that predicts for other patients.",
                 "Name a training, or a regression that has converged and has neither strata nor family = cox.");
@@ -108,11 +73,11 @@ public sealed class FinishedModel
         var (layout, numbers) = Safetensors.ReadAll(file);
         var weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
         description["numbers"] = EnumText.Of(layout.Element);
-        if ($"{ModelHash.Of(ModelSettings.Read(description), weights.Hash)}" != result.ModelSha256)
+        var trained = ModelJson.Read(description);
+        if ($"{ModelHash.Of(trained, weights.Hash)}" != result.ModelSha256)
             throw Refuse(model, "The model does not have the SHA-256 that result.json names. Its description or "
                 + "model.safetensors was changed.", "Export the result again.");
-        var section = new JsonObject { ["model"] = description.ToJsonString(), ["weights"] = $"{weights.Hash}" };
-        return new FinishedModel(section) { Weights = new StartWeights(layout.Lines, weights) };
+        return new FinishedModel(result) { Weights = weights, Model = trained };
     }
 
     private static bool IsDamage(Exception e) => e is JsonException or FormatException or NullReferenceException

@@ -7,56 +7,37 @@ using FedActors.Runtime.Hocon;
 namespace FedActors.Client.JobFiles;
 
 /// <summary>Knows which settings have no effect in a job. A job file that gives such a setting is refused.</summary>
-public static class IdleSettings
+internal static class IdleSettings
 {
-    /// <summary>The keys and sections below <c>job</c> that this plan never reads.</summary>
-    public static IEnumerable<IdleSetting> List(JobPlan plan) =>
-        ListRules(plan).Where(rule => rule.Applies)
+    /// <summary>The keys below <c>job</c> that this job has and never reads.</summary>
+    /// <param name="own">The settings of the job's analysis.</param>
+    /// <param name="finished">The model that a validation tests; null if there is none.</param>
+    public static IEnumerable<IdleSetting> List(JobSettings job, object own, FinishedModel? finished)
+    {
+        List<Rule> rules = own is TrainSettings train
+            ? [.. ListForAlgorithm(train.Training.Algorithm), .. ListForModel(train.Model)]
+            : [.. ListWithoutTraining(job)];
+        if (own is ValidateSettings)
+            rules.Add(new Rule(finished?.Model?.IsProgram != true, "no program of the hospitals tests the model",
+                "name a program's model in model.from", "model.sha256", "model.settings", "evaluation.minimum-patients"));
+        rules.AddRange(ListForPrivacy(job.Privacy));
+        return rules.Where(rule => rule.Applies)
             .SelectMany(rule => rule.Keys.Select(key => new IdleSetting(key, rule.Reason, rule.Alternative)))
             .DistinctBy(setting => setting.Key);
-
-    /// <summary>Removes them from the content of <c>job</c>, so that it can be written as a job file.</summary>
-    public static void RemoveFrom(JsonObject job, JobPlan plan)
-    {
-        foreach (var path in List(plan).Select(setting => setting.Key.Split('.')))
-        {
-            var section = path.Length == 1 ? job : job[path[0]] as JsonObject;
-            section?.Remove(path[^1]);
-        }
     }
 
-    private static IEnumerable<Rule> ListRules(JobPlan plan)
+    private static IEnumerable<Rule> ListWithoutTraining(JobSettings job)
     {
-        if (plan.Analysis == JobPlan.Train)
-            return [.. ListForAlgorithm(plan), .. ListForModel(plan), .. ListForPrivacy(plan.Privacy)];
-        var reason = $"the analysis {plan.Analysis} trains no model";
-        var withoutTraining = new Rule(true, reason, "set analysis = train",
-            "training", "start-from", "cohort.fraction", "cohort.minimum-sample-share", "secure-aggregation.range",
-            "secure-aggregation.ring-bits", "evaluation.every", "evaluation.metric", "evaluation.by-hospitals",
-            "evaluation.keep", "evaluation.patience", "evaluation.horizon", "evaluation.held-out");
-        // Only the keys of a program say something that a finished model does not know.
-        var modelKeys = SettingFields.Of(typeof(ModelPlan)).Select(field => $"model.{field.Key}").Append("model.start");
-        var withoutModel = new Rule(true, reason, "set analysis = train",
-            plan.HasOwnSettings ? [.. modelKeys.Except(["model.sha256"])] : ["model"]);
-        var withoutProgram = new Rule(!plan.Model.IsProgram, reason, "set analysis = train",
-            "model.sha256", "model.settings", "evaluation.minimum-patients");
-        var withoutTest = new Rule(plan.Analysis != "validate", reason, "set analysis = validate",
-            "evaluation.threshold", "evaluation.specificity");
-        var uncapped = new Rule(plan.Privacy.Mode == PrivacyMode.Off, "exact sums cap no hospital",
+        yield return new Rule(true, $"the analysis {job.Analysis} trains no model", "set analysis = train",
+            "start-from", "cohort.fraction", "cohort.minimum-sample-share", "secure-aggregation.range",
+            "secure-aggregation.ring-bits");
+        yield return new Rule(job.Privacy.Mode == PrivacyMode.Off, "exact sums cap no hospital",
             "set analysis = train", "secure-aggregation.weight-cap");
-        var withoutFit = new Rule(plan.Analysis != "regression", "the job publishes no exact fit",
-            "set analysis = regression", "patients-per-coefficient");
-        return
-        [
-            withoutTraining, withoutModel, withoutProgram, withoutTest, withoutFit, uncapped,
-            .. ListForPrivacy(plan.Privacy),
-        ];
     }
 
-    private static IEnumerable<Rule> ListForAlgorithm(JobPlan plan)
+    private static IEnumerable<Rule> ListForAlgorithm(Algorithm algorithm)
     {
-        var algorithm = plan.Training.Algorithm;
-        yield return new Rule(plan.IsExactFit,
+        yield return new Rule(algorithm == Algorithm.Newton,
             "the algorithm newton finds the exact fit of all patients", "set training.algorithm = fedavg",
             "training.local-steps", "training.learning-rate", "training.batch-size", "start-from", "cohort.fraction",
             "cohort.minimum-sample-share", "secure-aggregation.range", "secure-aggregation.weight-cap",
@@ -69,38 +50,35 @@ public static class IdleSettings
         yield return Reserve("training.beta2", Algorithm.FedAdam, Algorithm.FedYogi);
         yield return Reserve("training.tau", Algorithm.FedAdam, Algorithm.FedYogi, Algorithm.FedAdagrad);
         yield return Reserve("training.server-learning-rate",
-            Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedYogi, Algorithm.FedAdagrad, Algorithm.Scaffold);
-        yield return Reserve("training.faulty", [.. Enum.GetValues<Algorithm>().Where(Algorithms.IsRobust)]);
-        yield return Reserve("training.selected", Algorithm.MultiKrum);
-        yield return Reserve("training.norm-bound", Algorithm.NormBound);
+            Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedYogi, Algorithm.FedAdagrad);
 
         Rule Reserve(string key, params Algorithm[] readers) => new(!readers.Contains(algorithm),
             $"the algorithm is {Names.Of(algorithm)}",
             $"set training.algorithm = {string.Join(" or ", readers.Select(Names.Of))}", key);
     }
 
-    private static IEnumerable<Rule> ListForModel(JobPlan plan)
+    private static IEnumerable<Rule> ListForModel(ModelSettings model)
     {
         const string OwnSteps = "the hospitals' program chooses its own steps";
         const string UseSettings = "move it into model.settings, which the script reads as task.settings";
-        var model = plan.Model;
-        yield return new Rule(model.IsProgram, OwnSteps, UseSettings,
+        var outcomes = ModelTraits.Of(model.Kind).Outcomes;
+        yield return new Rule(model.Kind == ModelKind.External, OwnSteps, UseSettings,
             "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
         yield return new Rule(model.Kind != ModelKind.External, "FedActors trains this model itself",
             "set model.kind = external", "data.trainer");
         yield return new Rule(model is { Kind: ModelKind.Mlp, Hidden: [] }, "the network has no hidden layer",
             "add a layer to model.hidden", "model.activation");
-        yield return new Rule(model.Outcome != OutcomeKind.Binary, "the target is not yes or no",
+        yield return new Rule(!outcomes.Contains(OutcomeKind.Binary), "the target is not yes or no",
             "choose another target", "evaluation.threshold", "evaluation.specificity");
-        yield return new Rule(model.Outcome != OutcomeKind.Real && model.Kind != ModelKind.Mlp,
-            "the target is not a number", "choose another model", "target.centre");
+        yield return new Rule(!outcomes.Contains(OutcomeKind.Real), "the target is not a number",
+            "choose another model", "target.centre");
     }
 
     private static IEnumerable<Rule> ListForPrivacy(PrivacyPlan privacy)
     {
-        var keys = SettingFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}").Except(["privacy.mode"]);
+        var keys = SettingFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}");
         yield return new Rule(privacy.Mode == PrivacyMode.Off, "mode = off adds no noise",
-            "set privacy.mode, for example to patient-local", [.. keys]);
+            "set privacy.mode, for example to patient-local", [.. keys.Except(["privacy.mode"])]);
         yield return new Rule(!privacy.IsDistributed, "each hospital adds all the noise itself",
             "set privacy.mode = patient-distributed",
             "privacy.minimum-survivors", "privacy.minimum-survivor-share", "privacy.assumed-colluders");
@@ -113,4 +91,4 @@ public static class IdleSettings
 /// <param name="Key">Its path below <c>job</c>.</param>
 /// <param name="Reason">Completes "It has no effect, because".</param>
 /// <param name="Alternative">Completes "Remove it, or".</param>
-public sealed record IdleSetting(string Key, string Reason, string Alternative);
+internal sealed record IdleSetting(string Key, string Reason, string Alternative);

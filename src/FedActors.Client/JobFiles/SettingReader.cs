@@ -6,71 +6,181 @@ using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>Reads a record of the plan from a section of a job file. The record's settings describe the keys.</summary>
-internal static class SettingReader
+/// <summary>Reads records of settings from the sections of a job file. Their <see cref="SettingAttribute"/>s describe
+/// the keys. A property that is such a record itself is a section.</summary>
+internal sealed class SettingReader
 {
-    /// <param name="reader">Receives the faults.</param>
-    /// <param name="isAsked">Whether this job has a setting that the constructor does not take. If it has not, the
-    /// setting's key is unknown.</param>
-    /// <returns>Properties without a setting have the default of their type. An absent key has the default that the
-    /// record declares; without one, the key is missing.</returns>
-    public static T Read<T>(HoconReader reader, Func<T, SettingAttribute, bool>? isAsked = null) where T : notnull
+    /// <summary>Reads a property by hand.</summary>
+    /// <param name="section">The section of the property's record.</param>
+    public delegate object? ReadByHand(HoconReader section, string key);
+
+    private const string KindKey = "kind";
+
+    private readonly List<HoconReader> _sections = [];
+    private readonly NullabilityInfoContext _nullability = new();
+
+    /// <summary>The readers of the types that have a form of their own in a job file.</summary>
+    public Dictionary<Type, ReadByHand> ByHand { get; } = [];
+
+    /// <summary>The sections that were read. Several records can share one, so the caller reports their unknown keys.
+    /// </summary>
+    public IEnumerable<HoconReader> Sections => _sections.Distinct();
+
+    /// <inheritdoc cref="Read(Type, HoconReader, string?)"/>
+    public T Read<T>(HoconReader section, string? kind = null) => (T)Read(typeof(T), section, kind);
+
+    /// <summary>An absent key has the default that the record declares. Without a default, the key is missing.
+    /// </summary>
+    /// <param name="section">Receives the faults.</param>
+    /// <param name="kind">Decides about keys with <see cref="SettingAttribute.OnlyFor"/>. Null: the record's own key
+    /// <c>kind</c> decides.</param>
+    public object Read(Type type, HoconReader section, string? kind = null)
     {
-        var fields = SettingFields.Of(typeof(T));
-        var record = (T)SettingFields.ConstructorOf(typeof(T)).Invoke(
-            [.. fields.Where(field => field.Parameter is not null).Select(Argument)]);
+        _sections.Add(section);
+        var fields = SettingFields.Of(type);
+        var arguments = fields.Where(field => field.Parameter is not null).Select(field => ReadArgument(section, field));
+        var record = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
         foreach (var field in fields.Where(field => field.Parameter is null))
         {
-            if (field.Setting is { } setting && isAsked?.Invoke(record, setting) != false && reader.Has(field.Key))
-                field.Property.SetValue(record, ValueOf(reader, field));
+            if (field.Setting?.OnlyFor is { } only && only != (kind ?? FindKind(fields, record)))
+                RefuseOtherKind(section, field.Key, only);
+            else if (IsRead(section, field))
+                field.Property.SetValue(record, ReadValue(section, field));
         }
         return record;
-
-        object? Argument(SettingField field)
-        {
-            if (field.Setting is null)
-                return null;
-            var isAbsent = field.Parameter!.HasDefaultValue && !reader.Has(field.Key);
-            return isAbsent ? field.Parameter.DefaultValue : ValueOf(reader, field);
-        }
     }
 
-    private static object? ValueOf(HoconReader reader, SettingField field)
+    private static string? FindKind(ImmutableArray<SettingField> fields, object record)
     {
-        var (key, setting) = (field.Key, field.Setting!);
-        var type = Nullable.GetUnderlyingType(field.Property.PropertyType);
-        var isNullable = type is not null;
-        type ??= field.Property.PropertyType;
+        var kind = fields.FirstOrDefault(field => field.Key == KindKey)?.Property.GetValue(record);
+        return kind is Enum name ? EnumText.Of(name) : kind as string;
+    }
+
+    private static void RefuseOtherKind(HoconReader section, string key, string kind)
+    {
+        if (section.Keys.Contains(key) && section.Has(key) && !section.IsFaulty(KindKey))
+            section.Report(InputFaults.UnknownKey, $"'{key}' is a key only for kind = {kind}.", key, "Remove it.");
+    }
+
+    private HoconReader Locate(HoconReader section, SettingField field)
+    {
+        if (field.Setting?.Section is not { } other)
+            return section;
+        _sections.Add(section.Section(other));
+        return section.Section(other);
+    }
+
+    private bool IsRead(HoconReader section, SettingField field)
+    {
+        var type = field.Property.PropertyType;
+        if (ByHand.ContainsKey(type))
+            return true;
+        if (!SettingRanges.HasSettings(type))
+            return field.Setting is not null && Locate(section, field).Has(field.Key);
+        var isOptional = _nullability.Create(field.Property).WriteState == NullabilityState.Nullable;
+        return section.Has(field.Key) || !isOptional;
+    }
+
+    private object? ReadArgument(HoconReader section, SettingField field)
+    {
+        if (IsRead(section, field))
+            return ReadValue(section, field);
+        if (field.Setting?.Default is { } text)
+        {
+            var written = HoconFile.Parse($"default {{ {field.Key} = {text} }}", "a default");
+            return ReadPlain(HoconReader.Of(written, "default", "a default", []), field);
+        }
+        if (field.Parameter!.HasDefaultValue)
+            return field.Parameter.DefaultValue;
+        var isOptional = _nullability.Create(field.Parameter).WriteState == NullabilityState.Nullable;
+        // This reports the missing key.
+        return field.Setting is null || isOptional ? null : ReadValue(section, field);
+    }
+
+    private object? ReadValue(HoconReader section, SettingField field)
+    {
+        var type = field.Property.PropertyType;
+        if (ByHand.TryGetValue(type, out var read))
+            return read(section, field.Key);
+        if (SettingRanges.HasSettings(type))
+            return Read(type, section.Section(field.Key));
+        return ReadPlain(Locate(section, field), field);
+    }
+
+    private object? ReadPlain(HoconReader section, SettingField field)
+    {
+        var key = field.Key;
+        var setting = field.Setting!;
+        var declared = field.Property.PropertyType;
+        var type = Nullable.GetUnderlyingType(declared) ?? declared;
         if (setting.Only.Length > 0)
-            return int.TryParse(reader.OneOf(key, [setting.Word!, .. setting.Only.Select(n => $"{n}")]), out var only)
-                ? only
-                : 0;
-        if (setting.Word is { } word && reader.Text(key, otherwise: word) == word)
-            return isNullable ? null : Activator.CreateInstance(type);
+            return ReadOneOf(section, key, setting);
+        if (setting.Word is { } word && section.Text(key, otherwise: word) == word)
+            return declared.IsValueType ? Activator.CreateInstance(declared) : null;
+        if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
+            return ReadList(section, key, type.GenericTypeArguments[0], setting);
+        return ReadSingle(section, key, type, setting);
+    }
+
+    private static int ReadOneOf(HoconReader section, string key, SettingAttribute setting)
+    {
+        var numbers = setting.Only.ToDictionary(number => number.ToString(CultureInfo.InvariantCulture));
+        var text = section.OneOf(key, [.. numbers.Keys.Prepend(setting.Word).OfType<string>()]);
+        return numbers.GetValueOrDefault(text);
+    }
+
+    private static object ReadSingle(HoconReader section, string key, Type type, SettingAttribute setting)
+    {
         if (type.IsEnum)
-            return Names.Read(reader, key, type);
+            return ReadName(section, key, type);
         if (type == typeof(int))
-            return (int)reader.Integer(key, (long)setting.Minimum, (long)Math.Min(setting.Maximum, int.MaxValue));
+            return (int)section.Integer(key, int.CreateSaturating(setting.Minimum), int.CreateSaturating(setting.Maximum));
         if (type == typeof(long))
-            return reader.Integer(key, (long)setting.Minimum, (long)setting.Maximum);
+            return section.Integer(key, (long)setting.Minimum, (long)setting.Maximum);
         if (type == typeof(double))
-            return reader.Number(key, setting.Minimum, setting.Maximum);
+            return section.Number(key, setting.Minimum, setting.Maximum);
         if (type == typeof(bool))
-            return reader.Switch(key);
+            return section.Switch(key);
         if (type == typeof(string))
-            return reader.Text(key);
+            return section.Text(key);
         if (type == typeof(TimeSpan))
-            return reader.Duration(key, TimeSpan.FromSeconds(setting.Minimum), TimeSpan.FromSeconds(setting.Maximum));
-        // EvaluationSection reads both, because one key can name an entry of the other.
-        if (type == typeof(Metric) || type == typeof(ImmutableArray<Metric>))
-            return null;
-        if (type == typeof(ImmutableArray<string>))
-            return reader.Texts(key).ToImmutableArray();
-        if (type == typeof(ImmutableArray<HospitalId>))
-            return reader.Hospitals(key).Sort();
-        if (type == typeof(ImmutableArray<int>))
-            return reader.Integers(key, (long)setting.Minimum, (long)setting.Maximum).Select(size => (int)size)
-                .ToImmutableArray();
+            return section.Duration(key, ToTime(setting.Minimum), ToTime(setting.Maximum));
         throw new InvalidOperationException($"A setting of type {type.Name} cannot be read: {key}.");
+
+        static TimeSpan ToTime(double seconds) => TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue));
+    }
+
+    // Statisticians write HC0 and ATE, so upper case is accepted too.
+    private static Enum ReadName(HoconReader section, string key, Type type)
+    {
+        // No job can choose this one. It only names "no training" in a policy.
+        var values = Enum.GetValues(type).Cast<Enum>().Except([Algorithm.Sum]).ToDictionary(EnumText.Of);
+        if (values.TryGetValue(section.Text(key).ToLowerInvariant(), out var value))
+            return value;
+        if (!section.IsFaulty(key))
+            section.OneOf(key, [.. values.Keys.Order(StringComparer.Ordinal)]);
+        // After a fault, any value will do.
+        return values.Values.First();
+    }
+
+    private object ReadList(HoconReader section, string key, Type item, SettingAttribute setting)
+    {
+        if (item == typeof(HospitalId))
+            return section.Hospitals(key).Sort();
+        List<object> items = SettingRanges.HasSettings(item)
+            ? [.. ListSections(section, key).Select(entry => Read(item, entry))]
+            : [.. section.Items(key).Select(one => ReadSingle(one, key, item, setting))];
+        var array = Array.CreateInstance(item, items.Count);
+        items.ToArray().CopyTo(array, 0);
+        var wrap = typeof(ImmutableCollectionsMarshal).GetMethod(nameof(ImmutableCollectionsMarshal.AsImmutableArray))!;
+        return wrap.MakeGenericMethod(item).Invoke(null, [array])!;
+    }
+
+    private static IReadOnlyList<HoconReader> ListSections(HoconReader section, string key)
+    {
+        var entries = section.Entries(key);
+        if (entries.Count == 0 && section.Texts(key).Count > 0)
+            section.Report(InputFaults.WrongType, "This is not a list of sections.", key, "Write [{ ... }, { ... }].");
+        return entries;
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Akka.Configuration;
 using FedActors.Client.Faults;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -15,16 +16,14 @@ namespace FedActors.Client.JobFiles;
 /// <summary>Reads a study file on the researcher's machine. <c>hocon/study.conf</c> shows every key.</summary>
 public static class StudyFile
 {
-    internal const string Key = "study";
+    public const string Key = "study";
 
     /// <summary>Reads the study, and the files of its planned jobs.</summary>
-    /// <param name="versionOf">The SHA-256 of a program's files.</param>
+    /// <param name="catalog">Null for the built-in analyses.</param>
     /// <exception cref="FaultException">A file has faults. The exception holds all faults of that file.</exception>
-    public static StudyPlan Read(string path, Func<TrainerProgram, Digest> versionOf)
+    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null)
     {
-        var text = HoconStructure.ReadFile(path, ClientFaults.JobFileMissing,
-            "Give the path of a study file. hocon/study.conf shows every key.");
-        var config = JobFile.Parse(text, path);
+        var config = Parse(path);
         var faults = new List<Fault>();
         HoconReader.ReportStrayKeys(config, Key, path, faults);
         var study = HoconReader.Of(config, Key, path, faults);
@@ -42,8 +41,7 @@ public static class StudyFile
             throw new FaultException(faults);
         return plan with { Jobs = [.. files.Select(ReadJob)] };
 
-        string ReadJob(string file) =>
-            JobSubmission.Of(JobSubmission.ReadText(file), file, versionOf).Reading(plan.Dataset, file).Text;
+        CompiledJob ReadJob(string file) => JobSubmission.Prepare(JobFile.Open(file, [], catalog), plan).Job;
     }
 
     /// <summary>The paths of a study's planned jobs; null if the file is no study file.</summary>
@@ -52,8 +50,14 @@ public static class StudyFile
     {
         if (!File.Exists(path))
             return null;
-        var config = JobFile.Parse(JobSubmission.ReadText(path), path);
+        var config = Parse(path);
         return config.HasPath(Key) ? ListJobFiles(HoconReader.Of(config, Key, path, [])) : null;
+    }
+
+    private static Config Parse(string path)
+    {
+        const string Fix = "Give the path of a study file. hocon/study.conf shows every key.";
+        return HoconFile.Parse(HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, Fix), path);
     }
 
     private static List<string> ListJobFiles(HoconReader study) =>

@@ -46,6 +46,7 @@ public sealed class NoiseStream : IDisposable
         return given;
     }
 
+    /// <summary>Wipes the noise that is left.</summary>
     public void Dispose()
     {
         CryptographicOperations.ZeroMemory(MemoryMarshal.AsBytes(_noise.AsSpan()));

@@ -52,7 +52,7 @@ public sealed class HubClient : IHubClient
             ConnectTimeout = Patience,
             Expect100ContinueTimeout = Patience,
             // A renewed certificate counts for new connections.
-            PooledConnectionLifetime = HospitalPort.ConnectionLifetime,
+            PooledConnectionLifetime = HubTls.ConnectionLifetime,
             Proxy = _proxy,
             SslOptions = new SslClientAuthenticationOptions
             {
@@ -133,7 +133,7 @@ public sealed class HubClient : IHubClient
                 using var response = await SendAsync(request, patience.Token);
                 if (response.StatusCode != HttpStatusCode.Conflict)
                     return;
-                next = response.Headers.TryGetValues(HospitalPort.NextByteHeader, out var due)
+                next = response.Headers.TryGetValues(HubHeaders.NextByte, out var due)
                     && long.TryParse(due.Single(), out var byHub) && byHub >= 0 && byHub <= total
                         ? byHub
                         : throw Unreadable("The hub does not say which byte it expects.");
@@ -169,10 +169,10 @@ public sealed class HubClient : IHubClient
         try
         {
             using var request = RequestTo(HttpMethod.Post, "messages");
-            request.Headers.Add(HospitalPort.KindHeader, WireSerializer.ManifestOf(question));
+            request.Headers.Add(HubHeaders.Kind, WireSerializer.ManifestOf(question));
             request.Content = new ByteArrayContent(WireSerializer.Write(question));
             using var response = await SendAsync(request, limit.Token);
-            var kind = response.Headers.TryGetValues(HospitalPort.KindHeader, out var kinds) ? kinds.Single() : "";
+            var kind = response.Headers.TryGetValues(HubHeaders.Kind, out var kinds) ? kinds.Single() : "";
             return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(limit.Token));
         }
         catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)

@@ -105,7 +105,7 @@ internal sealed class JobInbox : ReceiveActor
                     _agent.Tell(next.Message, RelayOf(next.Conversation));
                     break;
                 case RoundProtocol.UploadRequested { File: not null, Total: { } total } request:
-                    BeginUpload(request, HospitalFiles.NameUpload(request), total, next.Conversation);
+                    BeginUpload(request, request.File!.Value, total, next.Conversation);
                     break;
                 // Connections repeat messages. The job may have continued since.
                 case RoundProtocol.JobClosed closed

@@ -30,7 +30,7 @@ public static class PolicyFile
                 path, "Give the path of a policy file. hocon/policy.conf shows every key."));
         var faults = new List<Fault>();
         var text = HoconStructure.ReadFile(path, PrivacyFaults.PolicyMissing, "Check that this user may read the file.");
-        var config = JobFile.Parse(text, path).WithFallback(Reference.Policy);
+        var config = HoconFile.Parse(text, path).WithFallback(Reference.Policy);
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);
         if (reader.Has("privacy-required"))

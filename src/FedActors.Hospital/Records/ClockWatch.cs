@@ -14,7 +14,7 @@ public sealed class ClockWatch(string data, TimeProvider clock)
     private const string FileName = "clock.json";
 
     /// <summary>Two clocks agree if they differ by less.</summary>
-    public static readonly TimeSpan Slack = TimeSpan.FromHours(1);
+    public static readonly TimeSpan Slack = Certificates.Slack;
 
     private readonly Lock _gate = new();
     private ClockRecord _record = Read(data);

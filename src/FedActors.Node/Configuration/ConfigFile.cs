@@ -58,7 +58,7 @@ public static class ConfigFile
     {
         var text = HoconStructure.ReadFile(
             path, NodeFaults.NodeFileMissing, "Give the path of a node, job or policy file.");
-        var keys = HoconReader.Of(JobFile.Parse(text, path).Root.AtKey("root"), "root", path, []).Keys;
+        var keys = HoconReader.Of(HoconFile.Parse(text, path).Root.AtKey("root"), "root", path, []).Keys;
         return keys.FirstOrDefault(key => key is "node" or "job" or "policy" or StudyFile.Key or DictionaryFile.Key)
             ?? throw new FaultException(new Fault(
             NodeFaults.ConfigOfNoKind, "The file has no section 'node', 'job' or 'policy'.", path,

@@ -230,7 +230,7 @@ public static class NodeFile
             "Check that this user may read the file.");
         try
         {
-            return JobFile.Parse(text, path);
+            return HoconFile.Parse(text, path);
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.JobFileUnreadable)
         {

@@ -12,9 +12,6 @@ namespace FedActors.Node.Configuration;
 
 public enum NodeRole { Hub = 1, Hospital = 2 }
 
-/// <summary>How a node writes its log.</summary>
-public enum LogFormat { Text = 1, Json = 2 }
-
 /// <summary>The checked content of a node file. All paths are absolute.</summary>
 /// <param name="File">The path that faults name.</param>
 /// <param name="Data">The folder of the journal, the models and the spool.</param>
@@ -30,6 +27,25 @@ public sealed record NodePlan(
 
     /// <summary>Gets a message when a person is needed; null if nobody is told. The address may be a secret.</summary>
     public Uri? Webhook { get; init; }
+
+    /// <summary>Opens the node's identity, and checks that the node can run with it.</summary>
+    /// <exception cref="FaultException">It cannot.</exception>
+    public MemberIdentity OpenIdentity(TimeProvider clock)
+    {
+        var identity = MemberIdentity.Open(Identity);
+        var faults = FindFaults(identity, clock.GetUtcNow());
+        if (faults.Count == 0)
+            return identity;
+        identity.Dispose();
+        throw new FaultException(faults);
+    }
+
+    /// <summary>The reasons why the node cannot start with this identity.</summary>
+    public List<Fault> FindFaults(MemberIdentity identity, DateTimeOffset now)
+    {
+        var role = Role == NodeRole.Hub ? Protocol.Identity.Role.Hub : Protocol.Identity.Role.Hospital;
+        return identity.FindFaults(role, File, Data, now);
+    }
 }
 
 /// <param name="Listen">The address to listen on for hospitals. Empty for the host in the members file.</param>
@@ -79,17 +95,6 @@ public sealed record HubPlan(
 /// <param name="Listen">A loopback address, because the endpoint has no login.</param>
 /// <param name="Port">Null for one above the hospitals' port, which only a hub has.</param>
 public sealed record ManagementPlan(IPAddress Listen, int? Port);
-
-/// <summary>A node's settings for the hub's cluster. One of the nodes that may lead runs the hub.</summary>
-/// <param name="Nodes">The addresses of the nodes that may lead: one, or at least three.</param>
-/// <param name="Self">This node's address. It is in <paramref name="Nodes"/> if this node may lead.</param>
-/// <param name="Listen">The address to listen on. Empty for the host of <paramref name="Self"/>.</param>
-/// <param name="StableAfter">How long nodes must be unreachable before the majority continues without them.</param>
-/// <param name="Roles">This node's roles: coordinator, aggregator, hospital.</param>
-/// <param name="Hospitals">At a hub: the hospitals that may join the cluster.</param>
-public sealed record ClusterPlan(
-    ImmutableArray<HostPort> Nodes, HostPort Self, string Listen, TimeSpan StableAfter, ImmutableArray<string> Roles,
-    ImmutableArray<HospitalId> Hospitals);
 
 /// <summary>How a hospital reaches its hub.</summary>
 public enum Attachment

@@ -20,7 +20,7 @@ internal sealed class ConsoleService(
         {
             links.Announce(null);
             if (plan.Port is { } port)
-                links.Announce((await OpenAsync(new LinkDoor(port, links, plan.Session))).Address);
+                links.Announce((await OpenAsync(new LinkDoor(port, links.Redeem, plan.Session))).Address);
         });
         if (plan.Intranet is not { } intranet)
             return;

@@ -49,19 +49,19 @@ internal sealed class IntranetDoor : ConsoleDoor
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException
             or ArgumentException)
         {
-            throw new FaultException(new Fault(NodeFaults.ConsoleUnavailable,
+            throw new FaultException(new Fault(ConsoleFaults.ConsoleUnavailable,
                 "The console's certificate or its key cannot be read.", Where,
                 "Give two PEM files that belong together."));
         }
     }
 
-    internal override void Listen(KestrelServerOptions kestrel) =>
+    protected override void Listen(KestrelServerOptions kestrel) =>
         kestrel.Listen(IPAddress.Parse(_plan.Listen), _plan.Address.Port, listen => listen.UseHttps(_tls));
 
-    internal override bool AcceptsHost(string host) =>
+    protected override bool AcceptsHost(string host) =>
         host.Equals(_plan.Address.Host, StringComparison.OrdinalIgnoreCase);
 
-    internal override void AddLogin(AuthenticationBuilder login) => login.AddOpenIdConnect(provider =>
+    protected override void AddLogin(AuthenticationBuilder login) => login.AddOpenIdConnect(provider =>
     {
         provider.Authority = _plan.Authority.AbsoluteUri;
         provider.RequireHttpsMetadata = !_plan.Authority.IsLoopback;
@@ -82,7 +82,7 @@ internal sealed class IntranetDoor : ConsoleDoor
     });
 
     // A form's content would be lost on the way through the provider.
-    internal override async Task AskForLoginAsync(HttpContext context)
+    protected override async Task AskForLoginAsync(HttpContext context)
     {
         if (!HttpMethods.IsGet(context.Request.Method) || context.Request.Headers["Sec-Fetch-Mode"] == "cors")
             throw Refuse("Your session has ended. Nothing was changed.");
@@ -111,6 +111,6 @@ internal sealed class IntranetDoor : ConsoleDoor
         return Task.CompletedTask;
     }
 
-    private static FaultException Refuse(string what) => new(new Fault(NodeFaults.LoginNeeded, what,
+    private static FaultException Refuse(string what) => new(new Fault(ConsoleFaults.LoginNeeded, what,
         Where, "Open the console's first page to log in again. If that does not help, ask the node's operator."));
 }

@@ -58,7 +58,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
 /// </param>
 /// <param name="NominalPatients">The sum of the hospitals' public numbers of patients; 0 unless a job with noise needs
 /// it.</param>
-public sealed record JobStart(Digest? Weights, string Inherited, long NominalPatients)
+public sealed record JobStart(Digest? Weights = null, string Inherited = "", long NominalPatients = 0)
 {
-    public static JobStart None { get; } = new(Weights: null, Inherited: "", NominalPatients: 0);
+    public static JobStart None { get; } = new();
 }

@@ -11,7 +11,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 {
     public const string Name = "signatures.json";
 
-    private const string CurrentSchema = "fedactors.signatures/1";
+    private const string CurrentSchema = "fedactors.signatures/2";
 
     private static readonly JsonSerializerOptions Json = new()
     {

@@ -31,7 +31,7 @@ public static class RehearsalFolder
         if (!File.Exists(Path.Combine(path, Marker)))
             foreign = [.. foreign, .. Entries];
         if (foreign.FirstOrDefault(name => Path.Exists(Path.Combine(path, name))) is { } found)
-            throw new FaultException(new Fault(SimulationFaults.OutputHoldsAnotherJob,
+            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                 $"The folder holds '{found}', which is not from a rehearsal.", path,
                 "Give another folder with --out."));
         var folder = OutputFolder.Open(path, fresh: false);

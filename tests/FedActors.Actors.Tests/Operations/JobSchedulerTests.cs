@@ -44,7 +44,7 @@ public sealed class JobSchedulerTests : ActorTest
             // A training alone stores its first model at once. The tests see from this that a job has begun.
             Analyses = TrainingRounds.Alone,
         };
-        _open = () => Sys.ActorOf(JobScheduler.Props(hub, hospitals));
+        _open = () => Sys.ActorOf(JobScheduler.Props(hub));
         _scheduler = _open();
         Accepted(new SchedulerProtocol.Propose(_study.Signed));
     }

@@ -80,7 +80,7 @@ public sealed class OperatorHubTests : ActorTest
 
     private static async Task<string> Text(OperatorHub hub, OperatorRequest request)
     {
-        await foreach (var reply in OperatorPalette.RunAsync(hub, request, CancellationToken.None))
+        await foreach (var reply in HubCommands.RunAsync(hub, request, CancellationToken.None))
             return reply.Text;
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }

@@ -387,7 +387,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.Study.ProposeAsync();
         var signed = JsonSerializer.Serialize(_federation.Study.SignJob(file).Job, StudyJson.Options);
         var request = new OperatorRequest.SubmitJob(signed, file);
-        await foreach (var reply in OperatorPalette.RunAsync(AsResearcher(hub), request, _patience.Token))
+        await foreach (var reply in HubCommands.RunAsync(AsResearcher(hub), request, _patience.Token))
             return reply;
         throw new InvalidOperationException("The hub did not answer.");
     }

@@ -42,7 +42,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         {
             Analyses = job => job.ShortName == "exact" ? new OlderThanMean(job) : TrainingRounds.Alone(job),
         };
-        _scheduler = Sys.ActorOf(JobScheduler.Props(hub, _hospitals));
+        _scheduler = Sys.ActorOf(JobScheduler.Props(hub));
         _scheduler.Tell(new SchedulerProtocol.Propose(_study.Signed), TestActor);
         ExpectMsg<SchedulerProtocol.Accepted>();
     }

@@ -89,7 +89,7 @@ public sealed class ChangedJournalTests
             ImmutableArray<HospitalId> members = [.. Many.Select((_, number) => new HospitalId($"h{number:000}"))];
             var hospitals = new RemoteHospitals(() => members, Patience, TimeProvider.System);
             var hub = new HubServices(hospitals, Nobody.Instance, new(), TimeProvider.System, Nobody.Instance, null);
-            var scheduler = system.ActorOf(JobScheduler.Props(hub, hospitals));
+            var scheduler = system.ActorOf(JobScheduler.Props(hub));
             foreach (var (number, reason) in more.Index())
                 await scheduler.Ask<Scheduling.Accepted>(
                     new Scheduling.Suspend($"{members[number]}", reason), Patience);

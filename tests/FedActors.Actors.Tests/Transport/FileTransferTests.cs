@@ -68,7 +68,7 @@ public sealed class FileTransferTests : ActorTest
         var (request, update) = RequestFor(isMasked);
         var aggregator = Sys.ActorOf(Props.Create<Aggregator>(_files, request, TestActor));
 
-        await ClientOf("berlin").SendAsync(HospitalFiles.NameUpload(request), 0, Bytes, PieceOf(update), default);
+        await ClientOf("berlin").SendAsync(request.File!.Value, 0, Bytes, PieceOf(update), default);
 
         Assert.That(ExpectMsg<byte[]>(TimeSpan.FromSeconds(60)), Is.EqualTo(update));
         AssertBytesSent(link, Bytes);
@@ -103,7 +103,7 @@ public sealed class FileTransferTests : ActorTest
         var from = Bytes / ChunkSize * ChunkSize;
         _files.Request(Berlin, request with { FromOffset = from }, TestActor);
 
-        await ClientOf("berlin").SendAsync(HospitalFiles.NameUpload(request), 0, Bytes, PieceOf(update), default);
+        await ClientOf("berlin").SendAsync(request.File!.Value, 0, Bytes, PieceOf(update), default);
 
         Assert.That(ExpectMsg<MaskedChunk>(TimeSpan.FromSeconds(60)).Bytes.Length, Is.EqualTo(Bytes - from));
         ExpectNoMsg(TimeSpan.Zero);

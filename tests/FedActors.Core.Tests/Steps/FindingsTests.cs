@@ -34,7 +34,9 @@ public sealed class FindingsTests
         Assert.That(read.Find<Mean>(), Is.Null);
     }
 
+    [Finding("mean")]
     private sealed record Mean(double Value);
 
+    [Finding("label")]
     private sealed record Label(string Text);
 }

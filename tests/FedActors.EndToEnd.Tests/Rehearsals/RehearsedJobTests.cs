@@ -116,7 +116,7 @@ public sealed class RehearsedJobTests
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         File.WriteAllText(file, "precious");
 
-        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(SimulationFaults.OutputHoldsAnotherJob));
+        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
         Assert.That(Directory.GetFiles(job.Out, "*", SearchOption.AllDirectories), Is.EqualTo([file]));
     }
 

@@ -68,8 +68,11 @@ public sealed class AuditChainTests
         foreach (var model in (string[])["one", second, "three"])
         {
             var record = new RoundRecord(
-                state.Next, Hospitals, [Lost], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)), 0.5, null, 10,
-                1, 1, TimeSpan.FromSeconds(1), Digest.Of("sum"u8));
+                state.Next, Hospitals, [Lost], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)))
+            {
+                TotalWeight = 10,
+                Sum = Digest.Of("sum"u8),
+            };
             var decision = (Decision<FederationEvent>.Accepted)state.DecideCommit(record, Now);
             state = state.Apply(decision.Events.Single());
             journal = journal.AddRange(decision.Events);

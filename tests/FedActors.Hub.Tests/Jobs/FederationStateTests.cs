@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -120,9 +119,7 @@ public sealed class FederationStateTests
         new(id, HubFaults.TooFewHospitals, "few", []);
 
     private static RoundRecord Record(int round, string model, int attempt = 1) => new(
-        new RoundId("job", round, attempt), Roster, [], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)), 0.5, null,
-        10, 1, 1,
-        TimeSpan.FromSeconds(1), default);
+        new RoundId("job", round, attempt), Roster, [], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)));
 
     private static ImmutableArray<FederationEvent> Events(Decision<FederationEvent> decision) =>
         ((Decision<FederationEvent>.Accepted)decision).Events;

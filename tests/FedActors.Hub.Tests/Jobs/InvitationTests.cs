@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using CsCheck;
 using FedActors.Core.Faults;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Identity;
@@ -14,12 +15,7 @@ public sealed class InvitationTests
     private static readonly ImmutableArray<HospitalId> Members =
         [new("a"), new("b"), new("c"), new("d"), new("e"), new("f")];
 
-    private static readonly JobPlan Plan = new(
-        "job", 7, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
-        new TrainingPlan(Algorithm.FedAvg, 20, 5, 1, null, 0),
-        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, Attempts: 3),
-        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+    private static readonly CohortRules Plan = new();
 
     [Test]
     public void All_hospitals_are_asked_because_those_that_are_away_may_come_back()
@@ -52,7 +48,7 @@ public sealed class InvitationTests
     [Test]
     public void A_required_hospital_that_is_away_is_waited_for()
     {
-        var plan = Plan with { Cohort = Plan.Cohort with { Require = [Members[1]] } };
+        var plan = Plan with { Require = [Members[1]] };
 
         Assert.That(Blocked(Ask(plan, "b")).Reason, Does.Contain("among them b"));
         Assert.That(Ask(plan, "c"), Is.InstanceOf<Invitation.Ready>());
@@ -61,7 +57,7 @@ public sealed class InvitationTests
     [Test]
     public void Without_absences_a_cohort_depends_only_on_seed_and_round_and_includes_required_hospitals()
     {
-        var plan = Plan with { Cohort = Plan.Cohort with { Fraction = 0.5, Require = [new HospitalId("e")] } };
+        var plan = Plan with { Fraction = 0.5, Require = [new HospitalId("e")] };
 
         var drawn = Enumerable.Range(1, 50).Select(round => Ready(Ask(plan, "", round)).Cohort).ToArray();
 
@@ -75,14 +71,15 @@ public sealed class InvitationTests
     [Test]
     public void A_hospital_that_is_away_gives_its_place_in_a_drawn_cohort_to_one_that_is_there()
     {
-        var plan = Plan with { Cohort = Plan.Cohort with { Fraction = 0.5 } };
+        var plan = Plan with { Fraction = 0.5 };
 
         foreach (var round in Enumerable.Range(1, 20))
             Assert.That(string.Concat(Ready(Ask(plan, "ad", round)).Cohort),
                 Does.Not.Contain("a").And.Not.Contain("d"));
     }
 
-    private static Invitation Ask(JobPlan plan, string away, int round = 1) => Invitation.Invite(plan, round, Members,
+    private static Invitation Ask(CohortRules rules, string away, int round = 1) => Invitation.Invite(
+        new Quorum(rules, new PrivacyPlan(PrivacyMode.Off)), new Lottery(Seed: 7, round), Members,
         hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
 
     private static Invitation.Ready Ready(Invitation invitation) => (Invitation.Ready)invitation;

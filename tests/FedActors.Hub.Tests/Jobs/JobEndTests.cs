@@ -1,5 +1,6 @@
+using System.Collections.Immutable;
 using FedActors.Core.Faults;
-using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -15,14 +16,11 @@ public sealed class JobEndTests
 {
     private const int Hospitals = 10;
 
-    private static readonly JobPlan Plan = new(
-        "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
-        new TrainingPlan(Algorithm.FedAvg, 20, 5, 1, null, 0),
-        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, Attempts: 3),
-        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+    private static readonly ImmutableArray<HospitalId> Cohort =
+        [.. Enumerable.Range(0, Hospitals).Select(number => new HospitalId($"h{number}"))];
 
-    private static readonly int Needed = RoundCode.ChooseThresholds(Plan, Hospitals).MinSurvivors;
+    private static readonly RoundTask Round = OneCount.PlanRound(new CohortRules(), Cohort);
+    private static readonly int Needed = Round.Quorum.CountNeeded(Hospitals);
 
     [Test]
     public void A_job_ends_only_if_refusals_leave_too_few_hospitals(
@@ -31,8 +29,8 @@ public sealed class JobEndTests
         var enough = Failed(Hospitals - Needed, reason);
         var tooMany = Failed(Hospitals - Needed + 1, reason);
 
-        Assert.That(JobEnd.After(Plan, Hospitals, enough, attempts: 1), Is.Null);
-        var fault = JobEnd.After(Plan, Hospitals, tooMany, attempts: 1)!;
+        Assert.That(JobEnd.After(Round, enough, attempts: 1), Is.Null);
+        var fault = JobEnd.After(Round, tooMany, attempts: 1)!;
         Assert.That(fault.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted),
             "the fault number that the hospitals report");
         Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
@@ -40,23 +38,24 @@ public sealed class JobEndTests
 
     [Test]
     public void A_refusal_cannot_pose_as_an_interruption_that_the_hub_would_retry_for_ever(
-        [Values(HubFaults.JobAborted, FileFaults.JournalFailed)] FaultNumber claimed)
+        [Values] bool claimsAbort)
     {
+        var claimed = claimsAbort ? HubFaults.JobAborted : FileFaults.JournalFailed;
         var failed = Failed(Hospitals, DropReason.PrivacyRefused);
         failed = failed with { Dropped = [.. failed.Dropped.Select(drop => drop with { Number = claimed })] };
 
-        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(failed.Number));
+        Assert.That(JobEnd.After(Round, failed, attempts: 1)!.Number, Is.EqualTo(failed.Number));
     }
 
     [Test]
     public void A_hub_that_is_behind_too_many_hospitals_is_told_how_the_training_goes_on()
     {
-        var fault = JobEnd.After(Plan, Hospitals, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
+        var fault = JobEnd.After(Round, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
 
         Assert.That(fault.Number, Is.EqualTo(HubFaults.HubBehind));
         Assert.That(fault.Fix, Does.Contain("start-from = job"));
         var first = Failed(Hospitals, DropReason.Ahead) with { Id = new RoundId("job", 1, 1) };
-        Assert.That(JobEnd.After(Plan, Hospitals, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
+        Assert.That(JobEnd.After(Round, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
     }
 
     [Test]
@@ -64,8 +63,8 @@ public sealed class JobEndTests
     {
         var silent = Failed(Hospitals, DropReason.Silent);
 
-        Assert.That(JobEnd.After(Plan, Hospitals, silent, attempts: 2), Is.Null);
-        var fault = JobEnd.After(Plan, Hospitals, silent, attempts: 3)!;
+        Assert.That(JobEnd.After(Round, silent, attempts: 2), Is.Null);
+        var fault = JobEnd.After(Round, silent, attempts: 3)!;
         Assert.That((fault.Number, fault.Where), Is.EqualTo((HubFaults.TooFewHospitals, "job.cohort.minimum")));
     }
 
@@ -73,9 +72,9 @@ public sealed class JobEndTests
     public void A_required_hospital_that_is_ahead_ends_the_job_alone()
     {
         var one = Failed(1, DropReason.Ahead);
-        var plan = Plan with { Cohort = Plan.Cohort with { Require = [new HospitalId("h0")] } };
+        var round = OneCount.PlanRound(new CohortRules { Require = [Cohort[0]] }, Cohort);
 
-        Assert.That(JobEnd.After(plan, Hospitals, one, attempts: 1)!.Number, Is.EqualTo(HubFaults.HubBehind));
+        Assert.That(JobEnd.After(round, one, attempts: 1)!.Number, Is.EqualTo(HubFaults.HubBehind));
     }
 
     [Test]
@@ -84,7 +83,7 @@ public sealed class JobEndTests
         var failed = new SupervisionProtocol.RoundFailed(
             new RoundId("job", 7, 1), FileFaults.JournalFailed, "The disk is full.", []);
 
-        Assert.That(JobEnd.After(Plan, Hospitals, failed, attempts: 1)!.Number, Is.EqualTo(FileFaults.JournalFailed));
+        Assert.That(JobEnd.After(Round, failed, attempts: 1)!.Number, Is.EqualTo(FileFaults.JournalFailed));
     }
 
     private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(

@@ -17,6 +17,7 @@ public sealed class RoundStateTests
     private static readonly RoundId Id = new("job", 3, 1);
     private static readonly ImmutableArray<HospitalId> Cohort = [new("a"), new("b"), new("c"), new("d")];
     private static readonly Digest Plan = Digest.Of("plan"u8), Model = Digest.Of("model"u8), Sum = Digest.Of("sum"u8);
+    private static readonly SumShape Shape = OneCount.PlanRound(new CohortRules(), Cohort).Shape;
 
     [Test]
     public void Opening_fixes_model_cohort_and_deadline()
@@ -33,13 +34,13 @@ public sealed class RoundStateTests
     {
         var state = Opened();
 
-        Assert.That(Events(state.DecideOpen(Plan, Model, Cohort, Now)), Is.Empty);
-        Assert.That(state.DecideOpen(Plan, Sum, Cohort, Now), Is.InstanceOf<Decision<RoundEvent>.Rejected>());
+        Assert.That(Events(state.DecideOpen(Plan, Model, Cohort, Shape, Now)), Is.Empty);
+        Assert.That(state.DecideOpen(Plan, Sum, Cohort, Shape, Now), Is.InstanceOf<Decision<RoundEvent>.Rejected>());
     }
 
     [Test]
     public void An_open_round_keeps_its_hospitals_when_the_hub_comes_back_with_other_members() =>
-        Assert.That(Events(Opened().DecideOpen(Plan, Model, Cohort[1..], Now)), Is.Empty);
+        Assert.That(Events(Opened().DecideOpen(Plan, Model, Cohort[1..], Shape, Now)), Is.Empty);
 
     [Test]
     public void Hospitals_that_are_gone_are_not_awaited_if_the_others_are_enough()
@@ -61,7 +62,7 @@ public sealed class RoundStateTests
     [Test]
     public void A_cohort_below_the_minimum_never_opens() =>
         Assert.That(
-            Events(New(minimum: 5).DecideOpen(Plan, Model, Cohort, Now)).Single(),
+            Events(New(minimum: 5).DecideOpen(Plan, Model, Cohort, Shape, Now)).Single(),
             Is.InstanceOf<RoundEvent.Aborted>().With.Property("Number").EqualTo(HubFaults.TooFewHospitals));
 
     [Test]
@@ -69,13 +70,13 @@ public sealed class RoundStateTests
     {
         var state = Opened().Drop(Cohort[1], DropReason.Failed, "It failed.");
 
-        var @event = (RoundEvent.SurvivorSetFixed)Events(state.DecideSurvivors([Cohort[3], Cohort[0]], Sum, 99, Now))
+        var @event = (RoundEvent.SurvivorSetFixed)Events(Masking(state).DecideSurvivors([Cohort[3], Cohort[0]], Sum, 99, Now))
             .Single();
 
         Assert.That(@event.Survivors, Is.EqualTo(new[] { Cohort[0], Cohort[3] }));
         Assert.That(@event.Dropped.Select(drop => (drop.Hospital, drop.Reason)),
             Is.EqualTo(new[] { (Cohort[1], DropReason.Failed), (Cohort[2], DropReason.Silent) }));
-        Assert.That(state.Apply(@event).Phase, Is.EqualTo(RoundPhase.Consistency));
+        Assert.That(Masking(state).Apply(@event).Phase, Is.EqualTo(RoundPhase.Consistency));
     }
 
     [Test]
@@ -104,7 +105,7 @@ public sealed class RoundStateTests
     [Test]
     public void Too_few_survivors_give_no_sum() =>
         Assert.That(
-            Events(Opened().DecideSurvivors([Cohort[0]], Sum, 1, Now)).Single(),
+            Events(Masking(Opened()).DecideSurvivors([Cohort[0]], Sum, 1, Now)).Single(),
             Is.InstanceOf<RoundEvent.Aborted>().With.Property("Number").EqualTo(HubFaults.TooFewHospitals));
 
     [Test]
@@ -112,7 +113,7 @@ public sealed class RoundStateTests
     {
         var state = Opened().Drop(Cohort[2], DropReason.Failed, "It failed.");
 
-        var aborted = (RoundEvent.Aborted)Events(state.DecideSurvivors([Cohort[0]], Sum, 1, Now)).Single();
+        var aborted = (RoundEvent.Aborted)Events(Masking(state).DecideSurvivors([Cohort[0]], Sum, 1, Now)).Single();
 
         Assert.That(aborted.Reason, Is.EqualTo(
             "Too few hospitals took part: 1, where the job asks for 2. "
@@ -124,11 +125,11 @@ public sealed class RoundStateTests
     {
         ImmutableArray<HospitalId> many = [.. Enumerable.Range(10, 49).Select(number => new HospitalId($"h{number}"))];
         var state = New();
-        state = state.Apply(Events(state.DecideOpen(Plan, Model, many, Now)).Single());
+        state = state.Apply(Events(state.DecideOpen(Plan, Model, many, Shape, Now)).Single());
         foreach (var hospital in many)
             state = state.Drop(hospital, DropReason.PrivacyRefused, $"The policy of {hospital} forbids it.");
 
-        var aborted = (RoundEvent.Aborted)Events(state.DecideSurvivors([], Sum, 1, Now)).Single();
+        var aborted = (RoundEvent.Aborted)Events(Masking(state).DecideSurvivors([], Sum, 1, Now)).Single();
 
         Assert.That(aborted.Reason, Does.Contain("The policy of h14 forbids it.").And.Not.Contain("h15"));
         Assert.That(aborted.Reason, Does.EndWith("; and 44 more for other reasons"));
@@ -140,7 +141,7 @@ public sealed class RoundStateTests
     {
         var state = Opened(require: [new HospitalId("c")]);
 
-        var aborted = (RoundEvent.Aborted)Events(state.DecideSurvivors([Cohort[0], Cohort[1]], Sum, 1, Now)).Single();
+        var aborted = (RoundEvent.Aborted)Events(Masking(state).DecideSurvivors([Cohort[0], Cohort[1]], Sum, 1, Now)).Single();
 
         Assert.That(aborted.Number, Is.EqualTo(HubFaults.HospitalRequired));
         Assert.That(aborted.Reason, Does.Contain("needs c"));
@@ -150,30 +151,21 @@ public sealed class RoundStateTests
     [TestCase("a", "b", "x")]
     public void A_set_with_a_hospital_twice_or_one_not_invited_is_refused(params string[] names) =>
         Assert.That(
-            Opened().DecideSurvivors([.. names.Select(name => new HospitalId(name))], Sum, 1, Now),
+            Masking(Opened()).DecideSurvivors([.. names.Select(name => new HospitalId(name))], Sum, 1, Now),
             Is.InstanceOf<Decision<RoundEvent>.Rejected>());
-
-    [Test]
-    public void Survivors_with_too_small_a_share_of_the_patients_are_not_committed()
-    {
-        var state = Fixed(share: 0.5);
-
-        Assert.That(Events(state.DecideShare(50, 100, Now)), Is.Empty);
-        Assert.That(Events(state.DecideShare(49, 100, Now)).Single(), Is.InstanceOf<RoundEvent.Aborted>());
-    }
 
     [Test]
     public void An_impossible_succession_in_a_journal_throws()
     {
         RoundEvent[] events =
         [
-            new RoundEvent.Opened(Now, Id, Plan, Model, Cohort, Now),
+            new RoundEvent.Opened(Now, Id, Plan, Model, Cohort, Shape, Now),
             new RoundEvent.SurvivorSetFixed(Now, Cohort, [], Sum, 1),
         ];
         Assert.Throws<InvalidOperationException>(() => New().Apply(events[1]));
         Assert.Throws<InvalidOperationException>(() => Opened().Apply(events[0]));
         Assert.Throws<InvalidOperationException>(() =>
-            New().Apply(new RoundEvent.Opened(Now, Id with { Attempt = 2 }, Plan, Model, Cohort, Now)));
+            New().Apply(new RoundEvent.Opened(Now, Id with { Attempt = 2 }, Plan, Model, Cohort, Shape, Now)));
         var aborted = Opened().Apply(new RoundEvent.Aborted(Now, JobFaults.JobFailed, "x", []));
         Assert.Throws<InvalidOperationException>(() => aborted.Apply(events[1]));
         Assert.Throws<InvalidOperationException>(() =>
@@ -189,18 +181,23 @@ public sealed class RoundStateTests
         Assert.That(Fixed().Reach(RoundPhase.Unmask).Reach(RoundPhase.Commit).Phase, Is.EqualTo(RoundPhase.Commit));
     }
 
-    private static RoundState New(int minimum = 2, double share = 0, ImmutableArray<HospitalId>? require = null) =>
-        RoundState.Before(Id, new CohortRules(minimum, 1, TimeSpan.FromMinutes(1), require ?? [], share, 1));
+    private static RoundState New(int minimum = 2, ImmutableArray<HospitalId>? require = null) =>
+        RoundState.Before(Id, new CohortRules { Minimum = minimum, Require = require ?? [] });
 
-    private static RoundState Opened(double share = 0, ImmutableArray<HospitalId>? require = null)
+    private static RoundState Opened(ImmutableArray<HospitalId>? require = null)
     {
-        var state = New(share: share, require: require);
-        return state.Apply(Events(state.DecideOpen(Plan, Model, Cohort, Now)).Single());
+        var state = New(require: require);
+        return state.Apply(Events(state.DecideOpen(Plan, Model, Cohort, Shape, Now)).Single());
     }
 
-    private static RoundState Fixed(double share = 0)
+    // The hospitals have exchanged keys and shares.
+    private static RoundState Masking(RoundState opened) => opened
+        .Apply(new RoundEvent.KeysFixed(Now, new AggregationEvent.KeysFixed(default, [])))
+        .Apply(new RoundEvent.SharesFixed(Now, new AggregationEvent.SharesFixed(default, [])));
+
+    private static RoundState Fixed()
     {
-        var state = Opened(share);
+        var state = Masking(Opened());
         return state.Apply(Events(state.DecideSurvivors(Cohort, Sum, 1, Now)).Single());
     }
 

@@ -1,5 +1,3 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Studies;
@@ -67,7 +65,10 @@ public sealed class PersonQuotaTests
     }
 
     private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0) =>
-        new(Now, job, new SignedJob(default, new string('#', characters), "ada", default)) { UploadBytes = bytes };
+        new(Now, job, new SignedJob(default, Pad(characters), "ada", default)) { UploadBytes = bytes };
+
+    private static CompiledJob Pad(int characters) =>
+        new(new JobTerms("", new CohortRules()), new string('#', characters));
 
     private void Apply(SchedulerEvent @event) => _state = _state.Apply(@event);
 }

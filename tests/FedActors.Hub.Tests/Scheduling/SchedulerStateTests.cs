@@ -1,5 +1,4 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -166,7 +165,7 @@ public sealed class SchedulerStateTests
             "undecided" => pending,
             "refused" => refused,
             "withdrawn" => refused with { Verdict = Verdict.Withdrawn, Readers = [Digest.Of("old"u8)] },
-            "damaged" => pending with { Number = HospitalFaults.StudyBookUnusable },
+            "damaged" => pending with { Number = new FaultNumber(8111, ExitCode.Failed) },
             _ => null,
         });
         var other = new SchedulerEvent.JobSubmitted(Now, "other", Sign("text") with { Study = key });
@@ -186,7 +185,8 @@ public sealed class SchedulerStateTests
     private static Func<SchedulerState, Decision<SchedulerEvent>> End(string job, JobStage stage, string reason) =>
         _ => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(Now, job, stage, reason));
 
-    private static SignedJob Sign(string text) => new(Study: default, text, "ada", Signature: default);
+    private static SignedJob Sign(string text) =>
+        new(Study: default, CompiledJob.Seal(MadeUpStudy.Job.Terms, text), "ada", Signature: default);
 
     private static SchedulerState With(params Func<SchedulerState, Decision<SchedulerEvent>>[] steps) =>
         steps.Aggregate(SchedulerState.Empty, Then);

@@ -40,7 +40,7 @@ public sealed class ConsoleServerTests : IConsole
     public async Task StartAsync()
     {
         _links = new LoginLinks(Directory.CreateTempSubdirectory("fedactors-").FullName, _clock);
-        _server = await ConsoleServer.StartAsync(this, new LinkDoor(0, _links, Session), _clock);
+        _server = await ConsoleServer.StartAsync(this, new LinkDoor(0, _links.Redeem, Session), _clock);
         _links.Announce(_server.Address);
     }
 

@@ -33,7 +33,7 @@ public class GoldenTranscriptTests
         Line("sum", Convert.ToHexStringLower(play.Hub.Sum!.Residues.AsSpan()));
 
         Assert.That(lines.ToString(), Is.EqualTo(File.ReadAllText(
-            Path.Combine(TestContext.CurrentContext.TestDirectory, "SecureAggregation", "GoldenTranscript.txt"))));
+            Path.Combine(TestContext.CurrentContext.TestDirectory, "SecureSum", "GoldenTranscript.txt"))));
 
         void Lines<TMessage>(string what) where TMessage : FromHospital
         {

@@ -13,7 +13,7 @@ public class SecretsTests
     private static readonly Type[] SecretTypes =
     [
         typeof(SecretBuffer), typeof(EphemeralKey), typeof(PeerKey), typeof(SiteKey),
-        typeof(SecretBuffer).Assembly.GetType("FedActors.Core.SecureAggregation.MaskingSecrets", throwOnError: true)!,
+        typeof(SecretBuffer).Assembly.GetType("FedActors.Protocol.SecureSum.MaskingSecrets", throwOnError: true)!,
         typeof(HospitalMasking),
     ];
 
@@ -145,8 +145,7 @@ public class SecretsTests
     [Test]
     public void A_wiped_buffer_is_zero_and_gives_nothing_more()
     {
-        var buffer = (SecretBuffer)Activator.CreateInstance(
-            typeof(SecretBuffer), BindingFlags.NonPublic | BindingFlags.Instance, null, [32], null)!;
+        var buffer = new SecretBuffer(32);
         var bytes = (byte[])Field(buffer, "_bytes")!;
         bytes.AsSpan().Fill(0xAB);
         buffer.Dispose();

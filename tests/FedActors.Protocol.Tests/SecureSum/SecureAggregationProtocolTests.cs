@@ -100,7 +100,7 @@ public class SecureAggregationProtocolTests
         foreach (var code in Enum.GetValues<AbortCode>())
         {
             var fault = new Refusal(code, [new HospitalId("berlin")], "It happened.").ToFault("round 3 attempt 1");
-            Assert.That(fault.Number.ToString(), Is.EqualTo($"Secagg{code}"));
+            Assert.That(typeof(SumFaults).GetField($"Secagg{code}")?.GetValue(null), Is.EqualTo(fault.Number));
             Assert.That(fault.ToString(), Does.StartWith(
                 $"FA-50{(int)code:00}: It happened. (round 3 attempt 1, berlin)"));
         }

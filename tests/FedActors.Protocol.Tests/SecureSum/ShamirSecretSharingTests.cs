@@ -13,7 +13,7 @@ public class ShamirSecretSharingTests
     {
         var lines = 0;
         foreach (var line in File.ReadLines(
-            Path.Combine(TestContext.CurrentContext.TestDirectory, "SecureAggregation", "ShamirShares.txt")))
+            Path.Combine(TestContext.CurrentContext.TestDirectory, "SecureSum", "ShamirShares.txt")))
         {
             if (line.StartsWith('#'))
                 continue;

@@ -94,7 +94,7 @@ public sealed class OfficeTests : IDisposable
 
         File.WriteAllBytes(hub.Folder.MembersPath, old);
 
-        Assert.That(FindFault(() => MemberIdentity.Open(plan, _clock)), Is.EqualTo(RuntimeFaults.MembersFileOlder));
+        Assert.That(FindFault(() => plan.OpenIdentity(_clock)), Is.EqualTo(RuntimeFaults.MembersFileOlder));
     }
 
     [Test]

@@ -13,46 +13,38 @@ using NUnit.Framework.Internal;
 namespace FedActors.Structure.Tests.SeededFaults;
 
 /// <summary>
-/// Breaks the code on purpose, as listed in SeededFaults.md, and expects a failing test for each fault. Core is
-/// compiled once, in this process, with both the broken and the correct methods. The fault's number selects between
-/// them. The named test of this assembly then runs against that build in a separate load context.
+/// Breaks the code on purpose, as listed in SeededFaults.md, and expects a failing test for each fault. Each project
+/// with a fault is compiled once, in this process, with both the broken and the correct methods. The fault's number
+/// selects between them. The named test then runs against these builds in a separate load context.
 /// </summary>
 [Category("Slow")]
 public class SeededFaultsTests
 {
-    private static readonly CSharpParseOptions Language = new(LanguageVersion.Latest);
+    private const string Switch = "static class Seeded { public static int Fault; }";
+
+    // They hold the tests that must turn red.
+    private static readonly string[] TestAssemblies =
+        ["FedActors.Protocol.Tests", "FedActors.Analyses.Tests", "FedActors.Simulation.Tests"];
+
     private static readonly List<Fault> Faults = Read();
 
-    private byte[] _image = [];
+    private readonly Dictionary<string, byte[]> _images = [];
 
-    private static string Page => Path.Combine(
-        Path.GetDirectoryName(typeof(SeededFaultsTests).Assembly.Location)!, "SecureAggregation", "SeededFaults.md");
+    private static string Page =>
+        Path.Combine(Checkout.Root, "tests", "FedActors.Structure.Tests", "SeededFaults", "SeededFaults.md");
 
     [OneTimeSetUp]
-    public void CompileCore()
+    public void CompileBrokenProjects()
     {
-        var core = Path.Combine(Checkout.Root, "src", "FedActors.Core");
-        string[] generated = [Path.Combine(core, "bin"), Path.Combine(core, "obj")];
-        var sources = Directory.GetFiles(core, "*.cs", SearchOption.AllDirectories)
-            .Where(file => !generated.Any(folder => file.StartsWith(folder, StringComparison.Ordinal)))
-            .Select(file => Parse(Seed(File.ReadAllText(file), Path.GetRelativePath(core, file)), file));
-        // what ImplicitUsings stands for
-        var usings = string.Concat(
-            new[] { "", ".Collections.Generic", ".IO", ".Linq", ".Net.Http", ".Threading", ".Threading.Tasks" }
-                .Select(space => $"global using System{space};\n"));
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Where(file => !Path.GetFileName(file).StartsWith("FedActors", StringComparison.Ordinal))
-            .Select(file => MetadataReference.CreateFromFile(file));
-        var whole = CSharpCompilation.Create("FedActors.Core",
-            [.. sources, Parse(usings + Marks, "seeded.cs")], references,
-            new CSharpCompilationOptions(
-                OutputKind.DynamicallyLinkedLibrary, optimizationLevel: OptimizationLevel.Release, allowUnsafe: true,
-                nullableContextOptions: NullableContextOptions.Annotations));
-        using var image = new MemoryStream();
-        var emitted = whole.Emit(image);
-        Assert.That(emitted.Success,
-            string.Join('\n', emitted.Diagnostics.Where(d => d.Severity == DiagnosticSeverity.Error)));
-        _image = image.ToArray();
+        var files = Faults.SelectMany(fault => fault.Edits).Select(edit => edit.File).Distinct().ToList();
+        var sources = files.Select(file => Source.Of(file.Split('/')[0])).Distinct().ToList();
+        Assert.That(files, Is.SubsetOf(sources.SelectMany(ListPaths)));
+
+        foreach (var source in sources)
+            _images[source.AssemblyName] = Compile(source);
+
+        static IEnumerable<string> ListPaths(Source source) =>
+            source.Files.Select(file => $"{source.Project}/{file.FilePath}");
     }
 
     [Test, Order(1)]
@@ -60,29 +52,35 @@ public class SeededFaultsTests
     {
         var red = Faults.Select(fault => fault.Red).Distinct().ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
-        var result = RunAgainst(fault: 0, red);
-        Assert.That(result.PassCount, Is.GreaterThanOrEqualTo(red.Length));
-        Assert.That(result.FailCount, Is.Zero, Messages(result));
+        var results = RunAgainst(fault: 0, red);
+        Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
+        Assert.That(results.Sum(result => result.FailCount), Is.Zero, string.Join('\n', results.Select(Messages)));
     }
 
     [TestCaseSource(nameof(Faults))]
     public void A_broken_rule_turns_its_test_red(Fault fault)
     {
-        var result = RunAgainst(Faults.IndexOf(fault) + 1, [fault.Red]);
+        var result = RunAgainst(Faults.IndexOf(fault) + 1, [fault.Red]).Single();
 
         Assert.That(result.FailCount, Is.GreaterThanOrEqualTo(1),
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
         TestContext.Out.WriteLine(Messages(result).Trim().Split('\n')[0]);
     }
 
-    // Analyses and TestKit need the internals of the broken Core, as in Core's project file.
-    private const string Marks = """
-        [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.Analyses")]
-        [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("FedActors.TestKit")]
-        static class Seeded { public static int Fault; }
-        """;
+    private static byte[] Compile(Source source)
+    {
+        var files = source.Files.Select(file =>
+            Source.Parse(file.FilePath, Seed(file.ToString(), $"{source.Project}/{file.FilePath}")));
+        var friends = source.ReadItems("InternalsVisibleTo")
+            .Select(name => $"[assembly: System.Runtime.CompilerServices.InternalsVisibleTo(\"{name}\")]\n");
+        var marks = Source.Parse("Seeded.cs", string.Concat(friends) + Switch);
 
-    private static SyntaxTree Parse(string text, string path) => CSharpSyntaxTree.ParseText(text, Language, path);
+        using var image = new MemoryStream();
+        var emitted = source.Compile([.. files, marks]).Emit(image);
+        var errors = emitted.Diagnostics.Where(found => found.Severity == DiagnosticSeverity.Error);
+        Assert.That(emitted.Success, string.Join('\n', errors));
+        return image.ToArray();
+    }
 
     /// <summary>The file with each broken body beside the sound one.</summary>
     private static string Seed(string text, string file)
@@ -117,7 +115,7 @@ public class SeededFaultsTests
     }
 
     private static BaseMethodDeclarationSyntax[] Methods(string text) =>
-        [.. Parse(text, "").GetRoot().DescendantNodes().OfType<BaseMethodDeclarationSyntax>()
+        [.. Source.Parse("", text).GetRoot().DescendantNodes().OfType<BaseMethodDeclarationSyntax>()
             .Where(method => method.Body is not null || method.ExpressionBody is not null)];
 
     private static string Body(BaseMethodDeclarationSyntax method) => method switch
@@ -129,36 +127,46 @@ public class SeededFaultsTests
         _ => $"{{ return {method.ExpressionBody!.Expression}; }}",
     };
 
-    private ITestResult RunAgainst(int fault, string[] tests)
+    // One result for each assembly that has some of these tests.
+    private List<ITestResult> RunAgainst(int fault, string[] tests)
     {
-        var context = new BrokenCore(_image, fault);
+        var context = new BrokenBuild(_images, fault);
         try
         {
-            var assembly = context.LoadFromAssemblyPath(typeof(SeededFaultsTests).Assembly.Location);
-            var runner = new NUnitTestAssemblyRunner(new DefaultTestAssemblyBuilder());
-            runner.Load(assembly, new Dictionary<string, object>
-            {
-                ["NumberOfTestWorkers"] = 0,
-                ["StopOnError"] = true,
-                // Load only the named tests.
-                ["LOAD"] = assembly.GetTypes().SelectMany(type => type.GetMethods())
-                    .Where(method => tests.Contains(method.Name))
-                    .Select(method => $"{method.DeclaringType}.{method.Name}").ToArray(),
-            });
-            ITestResult? result = null;
-            // Isolate the inner run on a thread that does not inherit this test's context.
-            using (ExecutionContext.SuppressFlow())
-            {
-                var thread = new Thread(() => result = runner.Run(TestListener.NULL, TestFilter.Empty));
-                thread.Start();
-                thread.Join();
-            }
-            return result!;
+            var assemblies = TestAssemblies.Select(name => context.LoadFromAssemblyName(new AssemblyName(name)));
+            return [.. assemblies.Select(assembly => Run(assembly, tests)).OfType<ITestResult>()];
         }
         finally
         {
             context.Unload();
         }
+    }
+
+    private static ITestResult? Run(Assembly assembly, string[] tests)
+    {
+        var names = assembly.GetTypes().SelectMany(type => type.GetMethods())
+            .Where(method => tests.Contains(method.Name))
+            .Select(method => $"{method.DeclaringType}.{method.Name}").ToArray();
+        if (names.Length == 0)
+            return null;
+
+        var runner = new NUnitTestAssemblyRunner(new DefaultTestAssemblyBuilder());
+        runner.Load(assembly, new Dictionary<string, object>
+        {
+            ["NumberOfTestWorkers"] = 0,
+            ["StopOnError"] = true,
+            ["LOAD"] = names,
+        });
+
+        // Isolate the inner run on a thread that does not inherit this test's context.
+        ITestResult? result = null;
+        using (ExecutionContext.SuppressFlow())
+        {
+            var thread = new Thread(() => result = runner.Run(TestListener.NULL, TestFilter.Empty));
+            thread.Start();
+            thread.Join();
+        }
+        return result;
     }
 
     private static string Messages(ITestResult result) =>
@@ -211,30 +219,20 @@ public class SeededFaultsTests
         public override string ToString() => Name;
     }
 
-    // Loads the broken Core, and its users. Other dependencies, such as NUnit, are shared with this
-    // process.
-    private sealed class BrokenCore(byte[] image, int fault) : AssemblyLoadContext("broken", isCollectible: true)
+    // Loads the broken projects, and all of ours that may use them. Libraries such as NUnit are shared with this process.
+    private sealed class BrokenBuild(Dictionary<string, byte[]> images, int fault)
+        : AssemblyLoadContext("broken", isCollectible: true)
     {
-        private static readonly Assembly Actors = Assembly.Load("FedActors.Actors");
-
-        private Assembly? _core;
-
         protected override Assembly? Load(AssemblyName name)
         {
-            // These assemblies must call the broken Core too.
-            foreach (var user in (Assembly[])[typeof(TabularTrainer).Assembly, typeof(LocalRound).Assembly, Actors])
-            {
-                if (name.Name == user.GetName().Name)
-                    return LoadFromAssemblyPath(user.Location);
-            }
-            if (name.Name != typeof(SecretBuffer).Assembly.GetName().Name)
+            if (!name.Name!.StartsWith("FedActors", StringComparison.OrdinalIgnoreCase))
                 return null;
-            if (_core is null)
-            {
-                _core = LoadFromStream(new MemoryStream(image));
-                _core.GetType("Seeded")!.GetField("Fault")!.SetValue(null, fault);
-            }
-            return _core;
+            if (!images.TryGetValue(name.Name, out var image))
+                return LoadFromAssemblyPath(Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll"));
+
+            var broken = LoadFromStream(new MemoryStream(image));
+            broken.GetType("Seeded")!.GetField("Fault")!.SetValue(null, fault);
+            return broken;
         }
     }
 }

@@ -1,0 +1,138 @@
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Client.Connection;
+
+/// <summary>
+/// How a command reaches the hub: as a person through the hub's public port, or through the loopback port on the hub's
+/// own machine.
+/// </summary>
+internal sealed class HubEndpoint : IDisposable
+{
+    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(15);
+
+    private readonly TimeProvider _clock;
+
+    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock)
+    {
+        Address = address;
+        Person = person;
+        _clock = clock;
+    }
+
+    public Uri Address { get; }
+
+    /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
+    public MemberIdentity? Person { get; }
+
+    /// <summary>What to do if the hub cannot be reached.</summary>
+    public string Advice => Person is null
+        ? "Run this on the hub's machine, or name your identity folder with --identity. Name the loopback port with "
+            + $"--node 127.0.0.1:PORT, or in the environment variable {HubOptions.NodeVariable}. "
+            + "The hub's log shows the port."
+        : "Check that the hub runs, and that your network or the proxy in HTTPS_PROXY allows this address. If the hub "
+            + "ends each connection, ask the federation's office whether your key is revoked.";
+
+    /// <summary>The hub's loopback port, which has the operator's rights.</summary>
+    /// <param name="node">HOST:PORT.</param>
+    public static HubEndpoint AtLoopback(string node)
+    {
+        if (Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
+            && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
+            return new HubEndpoint(uri, null, TimeProvider.System);
+        throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
+            $"--node or {HubOptions.NodeVariable}", "Write, for example, 127.0.0.1:7072."));
+    }
+
+    /// <summary>
+    /// Connects as a person. This completes a pending admission, fetches a newer members file, asks for a new
+    /// certificate in time, and finds the node that leads the hub.
+    /// </summary>
+    /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
+    public static async Task<HubEndpoint> ConnectAsync(
+        string identityFolder, Terminal terminal, CancellationToken cancel)
+    {
+        var clock = terminal.Clock;
+        var folder = new IdentityFolder(identityFolder);
+        if (folder.IsWaiting)
+            await MembershipClient.JoinAsync(folder, [], ProxyPlan.OfSystem, clock, cancel);
+        var person = MemberIdentity.Open(identityFolder);
+        try
+        {
+            if (person.Roster.FindPerson(person.Name) is null)
+                throw new FaultException(new Fault(HubFaults.RoleRefused,
+                    $"'{person.Name}' has the role {Names.Of(person.Role)}, but only people can run commands.",
+                    identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
+            if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
+                throw new FaultException(invalid);
+            await UpdateAsync(person, terminal, cancel);
+            terminal.Notes(person.ListNotices(clock.GetUtcNow()).Select(notice => $"{notice}"));
+            return new HubEndpoint(await FindLeaderAsync(person, clock, cancel), person, clock);
+        }
+        catch
+        {
+            person.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The person, for a command that must sign something.</summary>
+    /// <exception cref="FaultException">FA-7206: the command has no identity.</exception>
+    public MemberIdentity RequirePerson() => Person ?? throw new FaultException(new Fault(
+        HubFaults.RoleRefused, "This command needs the key of a person.", "command line",
+        $"Name your identity folder with --identity, or in the environment variable {HubOptions.IdentityVariable}."));
+
+    /// <summary>A client without a time limit. The caller disposes it.</summary>
+    public HttpClient CreateClient()
+    {
+        if (Person is not null)
+            return HubTls.CreateClient(Person, _clock);
+        // A loopback address is never behind a proxy.
+        return new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+
+    public void Dispose() => Person?.Dispose();
+
+    private static async Task UpdateAsync(MemberIdentity person, Terminal terminal, CancellationToken cancel)
+    {
+        using var client = new MembershipClient(person, ProxyPlan.OfSystem, terminal.Clock);
+        await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
+        try
+        {
+            await client.RenewAsync(person, person.Members.List.Hubs, cancel);
+        }
+        catch (FaultException failed)
+        {
+            terminal.Notes([$"The request for a new certificate has failed. {failed.Faults[0]}"]);
+        }
+    }
+
+    // Without a leader, a node that answers explains this best.
+    private static async Task<Uri> FindLeaderAsync(MemberIdentity person, TimeProvider clock, CancellationToken cancel)
+    {
+        var nodes = person.Members.List.Hubs.Select(hub => new Uri($"https://{hub}/")).ToList();
+        var chosen = nodes[0];
+        if (nodes.Count == 1)
+            return chosen;
+        using var http = HubTls.CreateClient(person, clock);
+        http.Timeout = LeaderPatience;
+        foreach (var node in nodes)
+        {
+            try
+            {
+                using var response = await http.GetAsync(new Uri(node, "leads"), cancel);
+                chosen = node;
+                if (response.IsSuccessStatusCode)
+                    break;
+            }
+            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            {
+                cancel.ThrowIfCancellationRequested();
+            }
+        }
+        return chosen;
+    }
+}

@@ -1,0 +1,169 @@
+using System.Collections.Immutable;
+using System.IO.Compression;
+using System.Text;
+using FedActors.Consoles;
+using FedActors.Hub.Api;
+using FedActors.Reports.Consoles;
+using FedActors.Runtime.Api;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using static FedActors.Runtime.Commands.OperatorRequest;
+
+namespace FedActors.Client.Consoles;
+
+/// <summary>
+/// The federation's pages, on a person's own machine. Each page and each form runs the hub's commands with her key.
+/// The hub checks her role. The pages only leave out what it would refuse.
+/// </summary>
+internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConsole
+{
+    public string Site => hub.Federation;
+
+    public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(hub)];
+
+    public void MapPages(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/", ShowOverviewAsync);
+        routes.MapGet("/datasets", async (Visit visit) =>
+            visit.Show<DatasetsPage>("Datasets", await hub.AskAsync<DatasetListing>(new ListDatasets(), visit.Cancel)));
+        routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
+        routes.MapGet(
+            "/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
+        routes.MapGet("/studies/{study}", ShowStudyAsync);
+        routes.MapGet("/jobs", async (Visit visit) => visit.Show<JobsPage>("Jobs", await ListJobsAsync(visit)));
+        routes.MapGet("/jobs/{job}", ShowJobAsync);
+        routes.MapGet("/jobs/{job}/report", ShowReportAsync);
+        routes.MapGet("/jobs/{job}/download", DownloadAsync);
+        routes.MapPost("/jobs/{job}/pause", (Visit visit, string job) =>
+            ChangeAsync(visit, new PauseJob(job, visit.ReadReason()), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/resume", (Visit visit, string job) =>
+            ChangeAsync(visit, new ResumeJob(job), $"jobs/{job}"));
+        routes.MapPost("/jobs/{job}/abort", (Visit visit, string job) =>
+            ChangeAsync(visit, new AbortJob(job, visit.ReadReason()), $"jobs/{job}"));
+        routes.MapGet("/members", ShowMembersAsync);
+        routes.MapPost("/members/{name}/suspend", (Visit visit, string name) =>
+            ChangeAsync(visit, new SuspendHospital(name, visit.ReadReason()), "members"));
+        routes.MapPost("/members/{name}/resume", (Visit visit, string name) =>
+            ChangeAsync(visit, new ResumeHospital(name), "members"));
+        routes.MapGet("/audit", ShowTrailAsync);
+    }
+
+    private static IEnumerable<MenuItem> ListMenu(HubLine hub)
+    {
+        yield return new("Overview", "");
+        if (hub.Allows<ListDatasets>())
+            yield return new("Datasets", "datasets");
+        yield return new("Studies", "studies");
+        yield return new("Jobs", "jobs");
+        yield return new("Members", "members");
+        if (hub.Allows<ListTrail>())
+            yield return new("Who did what", "audit");
+    }
+
+    private async Task<ImmutableArray<StudyStatus>> ListStudiesAsync(Visit visit) =>
+        (await hub.AskAsync<StudyListing>(new ListStudies(), visit.Cancel)).Studies;
+
+    private async Task<ImmutableArray<JobStatus>> ListJobsAsync(Visit visit) =>
+        (await hub.AskAsync<JobListing>(new ListJobs(), visit.Cancel)).Jobs;
+
+    private async Task<ImmutableArray<HospitalStatus>> ListHospitalsAsync(Visit visit) =>
+        (await hub.AskAsync<HospitalListing>(new ListHospitals(), visit.Cancel)).Hospitals;
+
+    private async Task<IResult> ShowOverviewAsync(Visit visit)
+    {
+        var studies = ListStudiesAsync(visit);
+        var jobs = ListJobsAsync(visit);
+        var hospitals = ListHospitalsAsync(visit);
+        var members = hub.AskAsync<MemberListing>(new ListMembers(), visit.Cancel);
+        await Task.WhenAll(studies, jobs, hospitals, members);
+        return visit.Show<OverviewPage>(
+            "Overview", new OverviewPage.Model(await studies, await jobs, await hospitals, await members));
+    }
+
+    // A hospital chooses the name of its dataset, so the name may hold any character.
+    private async Task<IResult> ShowDictionaryAsync(Visit visit, string name, bool download = false)
+    {
+        var dataset = await hub.AskAsync<DatasetDetails>(new ShowDataset(name), visit.Cancel);
+        return download
+            ? Results.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
+            : visit.Show<DictionaryPage>($"Dataset {name}", dataset);
+    }
+
+    private async Task<IResult> ShowStudyAsync(Visit visit, string study)
+    {
+        var details = await hub.AskAsync<StudyDetails>(new ShowStudy(study), visit.Cancel);
+        return visit.Show<StudyPage>($"Study {study}", details);
+    }
+
+    private async Task<IResult> ShowJobAsync(Visit visit, string job, int? until)
+    {
+        var jobs = ListJobsAsync(visit);
+        var grid = await hub.AskAsync<RoundGrid>(new ShowGrid(until, job), visit.Cancel);
+        var model = new JobPage.Model((await jobs).First(one => one.Name == grid.Job), grid)
+        {
+            MayExport = hub.Allows<ExportJob>(),
+            MayPause = hub.Allows<PauseJob>(),
+            MayAbort = hub.Allows<AbortJob>(),
+        };
+        return visit.Show<JobPage>($"Job {grid.Job}", model);
+    }
+
+    private async Task<IResult> ShowReportAsync(Visit visit, string job)
+    {
+        var result = await hub.UseAsync(node => OperatorClient.FetchResultAsync(node, job, visit.Cancel), visit.Cancel);
+        return visit.ShowReport(result);
+    }
+
+    // The archive holds exactly what 'job export --out' writes.
+    private async Task<IResult> DownloadAsync(Visit visit, string job)
+    {
+        var folder = Directory.CreateTempSubdirectory("fedactors-export-").FullName;
+        try
+        {
+            var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
+            var quiet = terminal with { Progress = silent };
+            await hub.UseAsync(
+                node => OperatorCommands.ExportAsync(node, job, folder, quiet, visit.Cancel),
+                visit.Cancel);
+            var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
+                bufferSize: 1 << 16, FileOptions.DeleteOnClose);
+            await ZipFile.CreateFromDirectoryAsync(folder, archive, visit.Cancel);
+            archive.Position = 0;
+            return Results.File(archive, "application/zip", $"{job}.zip");
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    private async Task<IResult> ShowMembersAsync(Visit visit)
+    {
+        var model = new MembersPage.Model(
+            await hub.AskAsync<MemberListing>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
+        if (hub.Allows<SuspendHospital>())
+        {
+            model = model with
+            {
+                IsOperator = true,
+                Applicants = (await hub.AskAsync<RequestListing>(new PullRequests(), visit.Cancel)).Requests,
+                Nodes = (await hub.AskAsync<NodeListing>(new ShowCluster(), visit.Cancel)).Nodes,
+            };
+        }
+        return visit.Show<MembersPage>("Members", model);
+    }
+
+    private async Task<IResult> ShowTrailAsync(Visit visit, string? since, string? person)
+    {
+        var request = new ListTrail(since is "" ? null : since, person is "" ? null : person);
+        var trail = await hub.AskAsync<TrailListing>(request, visit.Cancel);
+        return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, trail.Entries));
+    }
+
+    private async Task<IResult> ChangeAsync(Visit visit, OperatorRequest change, string next)
+    {
+        await hub.AskAsync<HubReply>(change, visit.Cancel);
+        return visit.GoTo(next);
+    }
+}

@@ -1,0 +1,98 @@
+using FedActors.Analyses.Tables;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Faults;
+using FedActors.Data;
+using FedActors.Data.Drafting;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.Drafts;
+
+/// <summary>The texts of a first job and of its dictionary.</summary>
+internal sealed class JobDraft
+{
+    // The work of a secure sum grows with the square of the number of hospitals.
+    private const int MostInSecureSum = 50;
+
+    // A table with more columns beside the names of images is an image encoder's.
+    private const int MostBesideImages = 100;
+
+    private readonly TargetDraft _target;
+    private readonly string _query;
+    private readonly Table _table;
+    private readonly DataDictionary _dictionary;
+
+    /// <summary>Runs the drafted query, so that the dictionary describes exactly its result.</summary>
+    /// <param name="source">Has the folders of the query's files.</param>
+    public JobDraft(QueryDraft query, TargetDraft target, PatientSource source)
+    {
+        _target = target;
+        _query = query.Write(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
+        var table = PatientQuery.Read(source with { Query = _query }, column => column is "patient" or "hospital");
+        _dictionary = DictionaryDraft.Propose(table);
+        var check = new DictionaryCheck(table, source);
+        var inputs = _dictionary.Entries
+            .RemoveAll(entry => entry.Type == ColumnType.File || target.Plan.Columns.Contains(entry.Name));
+        var broken = inputs.RemoveAll(check.Passes);
+        _table = check.Apply(new DataDictionary(_dictionary.Entries.Except(broken)));
+        foreach (var entry in broken)
+            Questions[entry.Name] = $"'{entry.Name}' has values that are not plain numbers. What do they mean?";
+        var doubts = new InputDoubts(_table, target.Plan);
+        foreach (var entry in inputs.Except(broken))
+        {
+            if (doubts.Ask(entry) is { } question)
+                Questions[entry.Name] = question;
+        }
+    }
+
+    /// <summary>By column. These columns are no inputs until a person confirms them.</summary>
+    public OrderedDictionary<string, string> Questions { get; } = [];
+
+    public string WriteDictionary() =>
+        "# Drafted by 'fedactors data describe'. Check types and ranges, and add units and codes for missing values.\n"
+        + DictionaryFile.Write(_dictionary.Entries, Questions);
+
+    /// <param name="dictionary">The name of the dictionary's file.</param>
+    public string WriteJob(string name, string dictionary)
+    {
+        var target = _target.Plan;
+        List<string> lines =
+        [
+            $"name = {name}",
+            $"dataset = {name}",
+            $"dictionary = {HoconWriter.WriteText(dictionary)}",
+            $"model {{ kind = {EnumText.Of(_target.Model)} }}",
+            target.Time.Length == 0
+                ? $"target = {HoconWriter.WriteText(target.Column)}"
+                : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),
+        ];
+        if (NamesImages())
+            lines.Add("# This model sees no image. Encode the images first, or use a program: see docs/images.md.");
+        var hospitals = _table.Find("hospital")!.Words.Length;
+        if (hospitals == 2)
+            lines.AddRange("# Two hospitals cannot hide from each other in a sum.", "cohort.minimum = 2");
+        if (hospitals > MostInSecureSum)
+            lines.Add("# A secure sum over so many hospitals takes many seconds a round.");
+        if (hospitals is 2 or > MostInSecureSum)
+            lines.Add("secure-aggregation.enabled = off");
+        // Three quotes would end the text.
+        lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
+            ? $"data.query = {HoconWriter.WriteText(_query)}"
+            : $"data.query = \"\"\"\n    {_query}\n  \"\"\"");
+        return "# Drafted by 'fedactors data describe'. Leave out the columns that nobody knows before the outcome.\n"
+            + $"job {{\n  {string.Join("\n  ", lines)}\n}}\n";
+    }
+
+    // DICOM files often have no ending.
+    private bool NamesImages()
+    {
+        var columns = _dictionary.Entries.Length;
+        if (_table.Files is not { } files || columns > MostBesideImages)
+            return false;
+        var images = files.Words.Count(file =>
+            Data.Programs.PatientFolder.ImageEndings.Contains(Path.GetExtension(file).ToLowerInvariant()));
+        return columns == 2 || 2 * images > files.Words.Length;
+    }
+}

@@ -1,0 +1,17 @@
+namespace FedActors.Client.JobFiles;
+
+/// <summary>The columns that a job lists in its keys <c>inputs</c>, <c>target</c> and <c>by</c>. They are known before
+/// the job has a dictionary.</summary>
+public static class JobInputs
+{
+    /// <summary>Null if the job's analysis finds its columns elsewhere, as in a formula.</summary>
+    public static Preparation? Find(JobContext job) => job.Settings.Analysis switch
+    {
+        TrainKind.Key => new TrainKind().ReadSettings(job).ToPreparation(),
+        DescribeKind.Key => new DescribeKind().ReadSettings(job).ToPreparation(),
+        _ => null,
+    };
+
+    /// <summary>Whether the job takes every declared column as an input.</summary>
+    public static bool TakesAll(JobContext job) => Find(job)?.TakesAllColumns == true;
+}

@@ -1,0 +1,187 @@
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Turns the HOCON of a job into its terms and settings, and collects all faults. Use it once.</summary>
+/// <param name="faults">Receives the faults.</param>
+internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Fault> faults)
+{
+    private const string AnalysisKey = "analysis";
+
+    private static readonly string[] SectionsOfProfiles =
+        ["training", "cohort", "secure-aggregation", "privacy", "evaluation"];
+
+    private readonly SettingReader _records = new();
+
+    /// <summary>The reader of the analysis's keys.</summary>
+    public OwnSettingsReader Own => field ??= new OwnSettingsReader(_records);
+
+    /// <summary>The keys below <c>job</c> that the file has, and that the command line has made useless.</summary>
+    public List<string> ReplacedKeys { get; } = [];
+
+    private List<IdleSetting> Idle { get; set; } = [];
+
+    /// <summary>Reads everything except the data section.</summary>
+    /// <returns>Null if the job has faults.</returns>
+    public JobContext? Read()
+    {
+        var known = faults.Count;
+        if (ReadAnalysis() is not { } analysis)
+            return null;
+        var config = DependentDefaults.AddTo(text, analysis);
+        var job = HoconReader.Of(config, "job", text.Path, faults);
+        var terms = ReadTerms(job);
+        var settings = _records.Read<JobSettings>(job);
+        settings = settings with
+        {
+            Dictionary = ReadDictionary(job),
+            Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy")),
+        };
+        var own = Own.Read(analysis, job);
+
+        job.Section("data");
+        foreach (var section in _records.Sections)
+            ReportUnknownKeys(section, analysis);
+        HoconReader.ReportStrayKeys(config, "job", text.Path, faults, "akka", "fedactors");
+        // After another fault, the records hold values that nobody wrote.
+        if (faults.Count > known)
+            return null;
+
+        Idle = [.. IdleSettings.List(settings, own, Own.Finished)];
+        foreach (var idle in Idle)
+            CheckIdle(job, idle);
+        return faults.Count > known ? null : new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own));
+    }
+
+    private static void CheckName(HoconReader job, JobTerms terms)
+    {
+        if (!job.IsFaulty("name") && !HospitalId.IsPlain(terms.Name))
+            job.Report(InputFaults.ValueOutOfRange, $"'{terms.Name}' is not a valid job name.",
+                "name", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
+    }
+
+    private static PrivacyPlan CompletePrivacy(PrivacyPlan privacy, HoconReader section)
+    {
+        if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
+            privacy = privacy with { Clip = 1, DerivesClip = true };
+        CheckProfiles(section.Section("profiles"));
+        var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
+        foreach (var fault in (privacy with { Mode = mode }).FindFaults().Where(one => !section.IsFaulty(one.Where)))
+            section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
+        return privacy;
+    }
+
+    // A profile's values are only read for the job's own mode. Here only the names of modes and sections are checked.
+    private static void CheckProfiles(HoconReader profiles)
+    {
+        foreach (var mode in Enum.GetValues<PrivacyMode>().Where(mode => mode != PrivacyMode.Off))
+        {
+            var profile = profiles.Section(EnumText.Of(mode));
+            foreach (var section in SectionsOfProfiles)
+                profile.Section(section);
+            profile.Done();
+        }
+        profiles.Done();
+    }
+
+    // Whether a record of settings has this key, also in one of its sections.
+    private static bool HasKey(Type record, ReadOnlySpan<string> path)
+    {
+        foreach (var field in SettingFields.Of(record))
+        {
+            var type = field.Property.PropertyType;
+            if (field.Key == path[0])
+                return path.Length == 1 || SettingRanges.HasSettings(type) && HasKey(type, path[1..]);
+        }
+        return false;
+    }
+
+    private AnalysisKind? ReadAnalysis()
+    {
+        var job = HoconReader.Of(text.Given, "job", text.Path, faults);
+        var name = job.Text(AnalysisKey, JobSettings.DefaultAnalysis);
+        if (job.IsFaulty(AnalysisKey))
+            return null;
+        if (catalog.Find(name) is { } analysis)
+            return analysis;
+        var names = catalog.Kinds.Select(kind => kind.Name).ToList();
+        var hint = NearestName.Of(name, names) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+        job.Report(JobFaults.UnknownAnalysis, $"There is no analysis '{PeerText.Safe(name)}'.", AnalysisKey,
+            $"{hint}Known analyses: {string.Join(", ", names)}.");
+        return null;
+    }
+
+    private JobTerms ReadTerms(HoconReader job)
+    {
+        var terms = _records.Read<JobTerms>(job);
+        CheckName(job, terms);
+        if (!job.IsFaulty("cohort.minimum") && terms.Cohort.CheckMinimum() is { } tooFew)
+            job.Report(tooFew.Number, tooFew.What, "cohort.minimum", tooFew.Fix);
+        return terms;
+    }
+
+    private ImmutableArray<DeclaredColumn> ReadDictionary(HoconReader job)
+    {
+        if (!job.Has(DictionaryFile.Key))
+            return [];
+        try
+        {
+            return DictionaryFile.Locate(job, DictionarySection.Read)().Entries;
+        }
+        catch (FaultException e)
+        {
+            faults.AddRange(e.Faults);
+            return [];
+        }
+    }
+
+    private void ReportUnknownKeys(HoconReader section, AnalysisKind analysis)
+    {
+        foreach (var key in section.UnreadKeys)
+        {
+            var path = section.PathOf(key)["job.".Length..];
+            var owners = catalog.Kinds.Where(other => other != analysis && HasKey(other.SettingsType, path.Split('.')))
+                .Select(other => other.Name).ToList();
+            if (owners.Count == 0 || !section.Has(key))
+                continue;
+            if (IsOfReplacedAnalysis(path, owners))
+                ReplacedKeys.Add(path);
+            else
+                section.Report(InputFaults.UnknownKey, $"'{key}' is not a key of the analysis {analysis.Name}.", key,
+                    $"Remove it, or set analysis = {string.Join(" or ", owners)}.");
+        }
+        section.Done();
+    }
+
+    // A command line cannot remove a key. So if it replaces a choice, it also replaces the settings of that choice.
+    private bool IsOfReplacedAnalysis(string key, List<string> owners)
+    {
+        if (!text.IsOverridden(AnalysisKey) || text.IsOverridden(key))
+            return false;
+        var written = text.WithoutOverrides!.Peek(AnalysisKey);
+        return owners.Contains(written.Length > 0 ? written : JobSettings.DefaultAnalysis);
+    }
+
+    private void CheckIdle(HoconReader job, IdleSetting idle)
+    {
+        if (!text.IsOverridden(idle.Key) && !text.IsWritten(idle.Key))
+            return;
+        if (!text.IsOverridden(idle.Key) && IsUsedWithoutOverrides(idle.Key))
+            ReplacedKeys.Add(idle.Key);
+        else
+            job.Report(InputFaults.NotAllowedTogether, $"{idle.Key} has no effect, because {idle.Reason}.",
+                idle.Key, $"Remove it, or {idle.Alternative}.");
+    }
+
+    private bool IsUsedWithoutOverrides(string key) => AsWritten?.Idle.Exists(idle => idle.Key == key) == false;
+
+    // Null if the command line sets nothing.
+    private JobReader? AsWritten => field ??= ReadAsWritten();
+
+    private JobReader? ReadAsWritten()
+    {
+        if (text.WithoutOverrides is not { } written)
+            return null;
+        var reader = new JobReader(written, catalog, []);
+        reader.Read();
+        return reader;
+    }
+}

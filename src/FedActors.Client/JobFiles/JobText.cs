@@ -1,0 +1,97 @@
+using Akka.Configuration;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>The HOCON of a job in its layers. The command line wins over the profile of the job's privacy mode, and the
+/// profile wins over the file.</summary>
+internal sealed class JobText
+{
+    private readonly Config _own;
+    private readonly Config _set;
+
+    /// <param name="path">The name that faults show.</param>
+    /// <exception cref="FaultException">The text or an override is not HOCON.</exception>
+    public JobText(string text, string path, IEnumerable<KeyValuePair<string, string>> overrides)
+        : this(ParseJob(text, path), path, [.. overrides])
+    {
+    }
+
+    private JobText(Config own, string path, List<KeyValuePair<string, string>> overrides)
+    {
+        Path = path;
+        _own = own;
+        _set = Config.Empty;
+        foreach (var (key, value) in overrides)
+        {
+            // HOCON merges two sections. But a new list of inputs must not keep the old ones.
+            if (key.Trim() is "job.inputs" or "job.target" or "job.dictionary")
+                own = Stack(HoconFile.Parse($"{key} = []", path), own);
+            _set = Stack(HoconFile.Parse($"{key} = {Quote(value)}", $"--set {key}={value}"), _set);
+        }
+        var profile = FindProfile(Stack(_set, own));
+        Written = Stack(profile, own);
+        Given = Stack(_set, Written);
+    }
+
+    public string Path { get; }
+
+    /// <summary>All layers together. It has no defaults.</summary>
+    public Config Given { get; }
+
+    /// <summary>The same job without the command line; null if the command line sets nothing.</summary>
+    public JobText? WithoutOverrides => _set.IsEmpty ? null : new JobText(_own, Path, []);
+
+    private Config Written { get; }
+
+    /// <summary>A layer on top of another.</summary>
+    public static Config Stack(Config upper, Config lower)
+    {
+        if (upper.IsEmpty)
+            return lower;
+        return lower.IsEmpty ? upper : upper.WithFallback(lower);
+    }
+
+    /// <summary>The text of a key below <c>job</c>; empty if it holds none. The reader reports that fault later.
+    /// </summary>
+    public string Peek(string key) => Peek(Given, $"job.{key}");
+
+    /// <summary>Whether the file or its profile has this key below <c>job</c>.</summary>
+    public bool IsWritten(string key) => Written.HasPath($"job.{key}");
+
+    /// <summary>Whether the command line sets this key below <c>job</c>.</summary>
+    public bool IsOverridden(string key) => !_set.IsEmpty && _set.HasPath($"job.{key}");
+
+    private static Config ParseJob(string text, string path)
+    {
+        var config = HoconFile.Parse(text, path);
+        if (config.HasPath("node"))
+            throw new FaultException(new Fault(InputFaults.UnknownKey, "This is a node file, not a job file.",
+                $"{path}: node",
+                "Run a node file with 'fedactors-node --config'. A job file has only one section: job { ... }."));
+        return config;
+    }
+
+    private static string Peek(Config config, string path)
+    {
+        if (!config.HasPath(path) || !config.GetValue(path).IsString())
+            return "";
+        return config.GetString(path) ?? "";
+    }
+
+    // A query on the command line needs no quotes of its own.
+    private static string Quote(string value)
+    {
+        var isHocon = !value.Contains(' ', StringComparison.Ordinal) || value.TrimStart() is ['[' or '{' or '"', ..];
+        return isHocon ? value : $"\"\"\"{value}\"\"\"";
+    }
+
+    private static Config FindProfile(Config config)
+    {
+        var mode = Peek(config, "job.privacy.mode");
+        var profile = $"job.privacy.profiles.{mode}";
+        var isName = mode.Length > 0 && mode.All(letter => char.IsAsciiLetterLower(letter) || letter == '-');
+        if (isName && config.HasPath(profile) && config.GetValue(profile).IsObject())
+            return config.GetValue(profile).AtKey("job");
+        return Config.Empty;
+    }
+}

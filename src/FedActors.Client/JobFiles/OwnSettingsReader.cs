@@ -1,0 +1,112 @@
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Reads the keys of a job's analysis. <see cref="SettingReader"/> knows most of them from the analysis's
+/// record. This class adds the few types that have a form of their own, or that name a file.</summary>
+internal sealed class OwnSettingsReader
+{
+    private const string StartKey = "start";
+
+    private readonly SettingReader _records;
+    private ModelKind? _kind;
+
+    public OwnSettingsReader(SettingReader records)
+    {
+        _records = records;
+        var columns = new InputSection(records);
+        records.ByHand[typeof(ImmutableArray<InputSettings>)] = (job, key) => columns.ReadInputs(job, key);
+        records.ByHand[typeof(TargetSettings)] = (job, key) => columns.ReadTarget(job, key, _kind);
+        records.ByHand[typeof(ModelSettings)] = (job, key) => ReadModel(job.Section(key));
+        records.ByHand[typeof(FinishedModelSettings)] = (job, key) => ReadFinishedModel(job.Section(key));
+        records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
+    }
+
+    /// <summary>SHA-256 of the weights that the job names; null if it names none.</summary>
+    public Digest? WeightsHash { get; private set; }
+
+    /// <summary>Those weights; null if the job names no file with them.</summary>
+    public GlobalModel? Weights { get; private set; }
+
+    /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
+    public FinishedModel? Finished { get; private set; }
+
+    /// <param name="job">Receives the faults.</param>
+    /// <returns>A record of <see cref="AnalysisKind.SettingsType"/>.</returns>
+    public object Read(AnalysisKind analysis, HoconReader job)
+    {
+        var settings = _records.Read(analysis.SettingsType, job);
+        if (settings is ValidateSettings validation && Finished is not null)
+            return Finished.AddTo(validation, job.Section("model"));
+        return settings;
+    }
+
+    private static ImmutableArray<Metric> ReadMetrics(HoconReader section) =>
+        [.. section.KeysAsWritten.Select(name => ReadMetric(section.Section(name), name))];
+
+    private static Metric ReadMetric(HoconReader section, string name)
+    {
+        var minimum = section.Number("minimum", -Metric.Widest, Metric.Widest);
+        var maximum = section.Number("maximum", -Metric.Widest, Metric.Widest);
+        var better = section.OneOf("better", ["higher", "lower"]);
+        section.Done();
+        return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
+    }
+
+    private ModelSettings ReadModel(HoconReader section)
+    {
+        var model = _records.Read<ModelSettings>(section);
+        _kind = model.Kind;
+        if (section.Keys.Contains(FinishedModel.Key) && section.Has(FinishedModel.Key))
+            section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
+                FinishedModel.Key, "Set analysis = validate. To train a model further, write start-from.");
+        if (model.Kind != ModelKind.External)
+            return model;
+        if (model.Trainer.Length == 0)
+            section.Report(InputFaults.MissingKey, "The key 'trainer' is missing.", "trainer",
+                "Name the program that trains the model, as the hospitals' nodes do in node.hospital.trainers.");
+        return ReadStart(section, model with { Settings = ProgramSettingsSection.Read(section.Section("settings")) });
+    }
+
+    // The start weights are a file beside the job. The job gets their SHA-256 and their tensors.
+    private ModelSettings ReadStart(HoconReader section, ModelSettings model)
+    {
+        var text = section.Text(StartKey);
+        if (text.Length == 0)
+            return model;
+        if (Digest.TryParse(text, out var hash) && !model.Tensors.IsEmpty)
+        {
+            WeightsHash = hash;
+            return model;
+        }
+        try
+        {
+            var start = StartWeights.Read(Path.Combine(section.Folder, text));
+            Keep(start.Model);
+            return model with { Tensors = start.Tensors, Numbers = start.Model.Element };
+        }
+        catch (FaultException e)
+        {
+            section.Report(e.Faults[0].Number, e.Faults[0].What, StartKey, e.Faults[0].Fix);
+            return model;
+        }
+    }
+
+    private FinishedModelSettings ReadFinishedModel(HoconReader section)
+    {
+        var model = _records.Read<FinishedModelSettings>(section) with
+        {
+            Settings = ProgramSettingsSection.Read(section.Section("settings")),
+        };
+        if (!section.Has(FinishedModel.Key))
+            return model;
+        Finished = FinishedModel.Read(section);
+        if (Finished.Weights is { } weights)
+            Keep(weights);
+        return model;
+    }
+
+    private void Keep(GlobalModel weights)
+    {
+        Weights = weights;
+        WeightsHash = weights.Hash;
+    }
+}

@@ -1,0 +1,279 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
+using FedActors.Core.Results;
+using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Papers;
+using FedActors.Simulation.Faults;
+
+namespace FedActors.Client.Results;
+
+/// <summary>
+/// Writes the results of a run. Each file is written completely or not at all. The model comes first. A run is finished
+/// if the folder has <c>summary.json</c> and <c>report.html</c>.
+/// </summary>
+public sealed class ResultFolder(string path)
+{
+    internal static readonly string[] ModelFiles = ["model.json", "model.safetensors", "model.onnx"];
+
+    /// <summary>Writes the trained model and its rounds. This happens before the comparison.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteModel(IReadOnlyList<RoundLine> rounds, TrainedModel model)
+    {
+        WriteModel(model);
+        Write("rounds.jsonl", Encoding.UTF8.GetBytes(FormatRounds(rounds)));
+    }
+
+    /// <summary>Writes a model in all its formats.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteModel(TrainedModel model)
+    {
+        Write("model.json", model.ToJson());
+        Write("model.safetensors", model.WriteSafetensors);
+        // Only the program knows how to compute with its tensors.
+        if (model.Model.Kind != ModelKind.External)
+            Write("model.onnx", OnnxFile.Of(model));
+    }
+
+    /// <summary>Writes <c>result.json</c>, and each of its tables as CSV.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written. FA-3003: a table would replace a file
+    /// that is not from a result.</exception>
+    public void WriteResult(JobResult result)
+    {
+        var tables = CsvTables.List(result).ToDictionary(CsvTables.NameFile);
+        var earlier = ListOwnFiles(withModel: result.WeightsSha256 is null);
+        foreach (var (name, table) in tables)
+        {
+            if (File.Exists(Locate(name)) && !earlier.Contains(name) && !Holds(table))
+                throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
+                    $"The folder holds '{name}', which is not from a result.", path,
+                    "Give another folder with --out."));
+        }
+        earlier.ForEach(name => TryDelete(Locate(name)));
+        TryDelete(Locate(SignatureFile.Name));
+        Write("result.json", result.ToBytes());
+        foreach (var (name, table) in tables)
+            Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
+    }
+
+    /// <summary>Writes all files of a federation's result. They follow from the arguments alone, so the
+    /// hospitals' signatures cover every word.</summary>
+    /// <param name="weights">Null for a job without a model.</param>
+    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
+    public void WriteExport(JobResult result, GlobalModel? weights)
+    {
+        if (result.Analysis == JobPlan.Train)
+            WriteResult(result);
+        else if (result.Analysis == JobPlan.Describe)
+            WritePatients(new DescribedPatients(result, DataStory.None, IsSimulation: false));
+        else
+            WritePaper(new PaperView(result, DataStory.None));
+        if (weights is null)
+            return;
+        var model = TrainedModel.Read(result, weights);
+        WriteModel(model);
+        WriteReport(new ModelView(result, model.Model, DataStory.None));
+    }
+
+    /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteSignatures(byte[] result, SignatureFile signatures)
+    {
+        Write("result.json", result);
+        Write(SignatureFile.Name, signatures.ToBytes());
+    }
+
+    /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
+    public void DeleteResult()
+    {
+        foreach (var name in ListOwnFiles(withModel: false).Append("result.json").Append(SignatureFile.Name))
+            File.Delete(Locate(name));
+    }
+
+    /// <summary>Writes the report of a model. For a simulation, also writes <c>summary.json</c>.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteReport(ModelView view)
+    {
+        if (view.Simulation?.Summary is { } summary)
+            Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, ResultJson.Indented), (byte)'\n']);
+        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(view)));
+    }
+
+    /// <summary>Writes the result and the page about the patients.</summary>
+    /// <returns>The path of the page.</returns>
+    /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
+    public string WritePatients(DescribedPatients patients)
+    {
+        ProtectSimulation();
+        WriteResult(patients.Result);
+        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(patients)));
+        return Locate("report.html");
+    }
+
+    /// <summary>Writes the result of an analysis with a formula or a prediction, and its report.</summary>
+    /// <returns>The path of the report.</returns>
+    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
+    public string WritePaper(PaperView paper)
+    {
+        ProtectSimulation();
+        WriteResult(paper.Result);
+        foreach (var figure in Figures.List(paper.Result))
+            Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
+        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(paper)));
+        return Locate("report.html");
+    }
+
+    /// <summary>
+    /// Adds committed rounds to <c>rounds.jsonl</c> during the run, so that users can follow it. At the end, the whole
+    /// file is written again.
+    /// </summary>
+    /// <param name="isFirst">Whether to start the file again.</param>
+    public void AppendRounds(IEnumerable<RoundLine> rounds, bool isFirst)
+    {
+        try
+        {
+            using var file = new StreamWriter(Locate("rounds.jsonl"), append: !isFirst);
+            file.Write(FormatRounds(rounds));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The run does not need this file yet. If it still cannot be written at the end, WriteModel reports the
+            // fault.
+        }
+    }
+
+    /// <summary>The results of a finished run; null if the folder holds none.</summary>
+    /// <exception cref="FaultException">FA-3007: the results exist but cannot be read.</exception>
+    public (RunSummary Summary, ImmutableArray<RoundLine> Rounds)? Read()
+    {
+        if (!File.Exists(Locate("summary.json")) || !File.Exists(Locate("report.html")))
+            return null;
+        var summary = Read("summary.json", ParseSummary);
+        var rounds = Read("rounds.jsonl", text => text
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonSerializer.Deserialize<RoundLine>(line, ResultJson.Compact)!)
+            .ToImmutableArray());
+        return (summary, rounds);
+    }
+
+    /// <exception cref="FaultException">FA-3003: the folder holds a simulated training.</exception>
+    public void ProtectSimulation()
+    {
+        if (File.Exists(Locate("summary.json")))
+            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
+                "The folder holds the results of a simulation.", path, "Give another folder with --out."));
+    }
+
+    // The folder may also hold the user's data under a table's name. Our own file begins with the table's columns.
+    private bool Holds(ResultTable table)
+    {
+        var name = CsvTables.NameFile(table);
+        return File.Exists(Locate(name)) && Read(name, text => CsvTables.HasHeader(text, table));
+    }
+
+    // The files that belong to the result in this folder.
+    private List<string> ListOwnFiles(bool withModel)
+    {
+        if (!File.Exists(Locate("result.json")))
+            return [];
+        try
+        {
+            var result = JobResult.Parse(File.ReadAllBytes(Locate("result.json")));
+            var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
+            files.AddRange(Figures.List(result).Select(NameFile));
+            if (withModel && result.WeightsSha256 is not null)
+                files.AddRange(ModelFiles);
+            return files;
+        }
+        catch (JsonException)
+        {
+            // The caller replaces the damaged file.
+            return [];
+        }
+    }
+
+    private static string NameFile(Figure figure) => $"{figure.Name}.svg";
+
+    private static string FormatRounds(IEnumerable<RoundLine> rounds) =>
+        string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, ResultJson.Compact) + "\n"));
+
+    private RunSummary ParseSummary(string text)
+    {
+        // Other versions have other keys, so the schema is read first.
+        using var json = JsonDocument.Parse(text);
+        var schema = json.RootElement.TryGetProperty("schema", out var value) ? value.GetString() : null;
+        if (schema is not null && schema != RunSummary.CurrentSchema)
+            throw Unreadable("summary.json", $"another version of FedActors wrote them ({schema})");
+        return JsonSerializer.Deserialize<RunSummary>(text, ResultJson.Indented)!;
+    }
+
+    private string Locate(string name) => Path.Combine(path, name);
+
+    private void Write(string name, byte[] content) => Write(name, file => file.Write(content));
+
+    private void Write(string name, Action<Stream> write)
+    {
+        // The temporary file is in the same folder, because a rename is atomic only there.
+        var temporary = Locate($".{name}.{Environment.ProcessId}.tmp");
+        try
+        {
+            Directory.CreateDirectory(path);
+            using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
+            {
+                write(file);
+                file.Flush(flushToDisk: true);
+            }
+            File.Move(temporary, Locate(name), overwrite: true);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            TryDelete(temporary);
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                $"A result could not be written: {failure.Message}", Locate(name),
+                "Free space, or choose another folder with --out. Then run the same command again. A simulation "
+                    + "continues after its last committed round."));
+        }
+    }
+
+    private static void TryDelete(string file)
+    {
+        try
+        {
+            File.Delete(file);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The caller already reports a fault for this folder. The temporary file may stay.
+        }
+    }
+
+    private T Read<T>(string name, Func<string, T> parse)
+    {
+        try
+        {
+            return parse(File.ReadAllText(Locate(name)));
+        }
+        catch (JsonException failure)
+        {
+            throw Unreadable(name, $"line {failure.LineNumber + 1} has invalid or unexpected JSON");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw Unreadable(name, failure.Message);
+        }
+    }
+
+    private FaultException Unreadable(string name, string why) => new(new Fault(
+        DescribeFaults.ResultUnreadable, $"The results of a finished run cannot be read: {why}.",
+        Locate(name), "Choose another folder with --out, or start over with --fresh."));
+}

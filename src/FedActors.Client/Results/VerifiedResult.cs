@@ -1,0 +1,146 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Cli.Faults;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Membership;
+using FedActors.Simulation.Results;
+
+namespace FedActors.Client.Results;
+
+/// <summary>An exported result whose signatures and files are checked.</summary>
+/// <param name="Members">The members of the federation when the job ended.</param>
+internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
+{
+    public const string AcceptMissingSigners = "--accept-missing-signers";
+
+    private ResultEvidence Evidence => Signatures.Evidence;
+
+    private SignedStudy Study => Evidence.Claim.Study;
+
+    private ImmutableArray<ResultAnswer> Signed => Evidence.Answers;
+
+    // Whoever forges a result also writes its list of hospitals, and its answers. But the researcher signed the study.
+    private ImmutableArray<string> Missing => [.. Study.Plan.Hospitals.Select(one => $"{one}").Except(Name(Signed))];
+
+    /// <exception cref="FaultException">With exit code 6: the folder is not a confirmed result of this federation.
+    /// </exception>
+    public static VerifiedResult Check(string path, Digest fingerprint)
+    {
+        var folder = new SignedFolder(path);
+        var signatures = folder.ReadSignatures();
+        var evidence = signatures.Evidence;
+        var where = Path.Combine(path, SignatureFile.Name);
+        if (!evidence.List(ResultVerdict.Unsigned).IsEmpty)
+            throw new FaultException(new Fault(StudyFaults.SignatureWrong,
+                "The file holds an answer without a signature.", where, "Export the job again."));
+        var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
+        var fault = evidence.FindForgery(members.Roster, person => ListFormerKeys(members.List, person))
+            ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
+        if (fault is not null)
+            throw new FaultException(fault with { Where = where });
+        var files = folder.Compare(signatures);
+        if (ReadName(evidence.Claim.Job) is { } name && name != files.Result.Job)
+            throw new FaultException(new Fault(StudyFaults.SignatureWrong,
+                $"The researcher signed the job '{name}', but the result is of another job.", where,
+                "Do not use the result."));
+        return new VerifiedResult(signatures, members.List, files);
+    }
+
+    /// <summary>Whoever holds the folder can delete the answer of a hospital that computed another result.</summary>
+    /// <exception cref="FaultException">FA-8215: a hospital of the result has not signed.</exception>
+    public void RequireAllSigners(string path)
+    {
+        var missing = Files.Result.Hospitals.Except(Name(Signed)).ToList();
+        if (missing.Count > 0)
+            throw new FaultException(new Fault(ClientFaults.SignerMissing,
+                PeerText.Safe($"These hospitals of the result have not signed it: {string.Join(", ", missing)}."), path,
+                "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
+                    + $"add {AcceptMissingSigners}."));
+    }
+
+    public object ToDocument() => new
+    {
+        Verified = true,
+        Members.Federation,
+        Members = new { Members.Version, Members.Issued },
+        Study = new { Study.Plan.Name, Study.Plan.Purpose, Study.Plan.Ethics, Study.Author, Hash = $"{Study.Hash}" },
+        Files.Result.Job,
+        AskedBy = Evidence.Claim.Job.Author,
+        Computed = Name(Signed.Where(HasComputed)),
+        TookPart = Name(Signed.Where(answer => !HasComputed(answer))),
+        Missing,
+        ResultSha256 = $"{Evidence.Claim.Result}",
+        Files = new { Files.Matching, Files.Absent, NotCovered = Files.Others },
+        NotProven = ListLimits(),
+    };
+
+    /// <summary>The lines for people.</summary>
+    public IEnumerable<string> Describe() => ListLines().Select(PeerText.Safe);
+
+    private IEnumerable<string> ListLines()
+    {
+        var issued = Members.Issued.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+        yield return Signed.Any(HasComputed)
+            ? "The result is verified. Hospitals that computed it: "
+                + $"{Signed.Count(HasComputed)} of {Study.Plan.Hospitals.Length}."
+            : "The signatures are verified. They attest only participation, not the figures.";
+        yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
+        yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}";
+        yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
+        yield return $"Purpose     {Study.Plan.Purpose}";
+        yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";
+        foreach (var group in Signed.GroupBy(answer => answer.Verdict).OrderBy(group => group.Key))
+            yield return $"Signed      {string.Join(", ", Name(group))}: {ResultAnswer.Describe(group.Key)}";
+        if (!Missing.IsEmpty)
+            yield return $"Not signed  {string.Join(", ", Missing)}";
+        yield return $"Unchanged   {string.Join(", ", Files.Matching)}";
+        if (!Files.Absent.IsEmpty)
+            yield return $"Absent      {string.Join(", ", Files.Absent)}";
+        // One line for each file, so that no long name can push another out of sight.
+        foreach (var other in Files.Others)
+            yield return $"Not covered {other}";
+        yield return "";
+        foreach (var limit in ListLimits())
+            yield return limit;
+    }
+
+    private IEnumerable<string> ListLimits()
+    {
+        yield return "This does not prove that the hub added honestly. Hospitals cannot check the hub's sums.";
+        if (!Missing.IsEmpty)
+            yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
+        if (!Signed.Any(HasComputed))
+            yield return "The sums were plain, so only the hub computed the figures.";
+        yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
+        foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
+            yield return $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office "
+                + "vouches for the new key. Ask this hospital whether it has signed.";
+    }
+
+    // Null if this version cannot read the job.
+    private static string? ReadName(SignedJob job)
+    {
+        try
+        {
+            return FederationJob.Parse(job.Text, "job").Name;
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    private static bool HasComputed(ResultAnswer answer) => answer.Verdict == ResultVerdict.Computed;
+
+    private static IEnumerable<string> Name(IEnumerable<ResultAnswer> answers) =>
+        answers.Select(answer => $"{answer.Hospital}");
+
+    private static IEnumerable<SitePublicKey> ListFormerKeys(MembersList members, string person) =>
+        members.Revoked.Where(revoked => revoked.Name == person).Select(revoked => Certificates.ParseKey(revoked.Key));
+}

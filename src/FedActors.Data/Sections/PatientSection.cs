@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Data.Sections;
+
+/// <summary>
+/// Reads the query that presents the patients: <c>job.data</c> of a simulation, or a hospital's dataset.
+/// </summary>
+public static class PatientSection
+{
+    /// <param name="data">The section. Receives the faults.</param>
+    /// <param name="folder">The folder to look for the query's files in before the folder of this file; or
+    /// null.</param>
+    public static PatientSource Read(ISectionReader data, string? folder = null)
+    {
+        var own = data.Folder;
+        var (query, where) = Query(data, own);
+        var database = data.Text("source", PatientSource.Files);
+        var connection = data.Text("connection-file", "");
+        if (database != PatientSource.Files && connection.Length == 0)
+            data.Report(InputFaults.MissingKey, $"The database '{database}' needs a connection.", "connection-file",
+                "Name a file with the connection string, for example: Host=db;Database=omop;Username=reader.");
+        var words = data.Section("words");
+        var story = new DataStory(
+            data.Text("title", ""), words.Text("positive", ""), words.Text("plural", ""), words.Text("case", ""),
+            data.Text("attribution", ""), data.Text("files-from", ""));
+        words.Done();
+        data.Section("trainer");                                                // TrainerSection reads it
+        var source = new PatientSource(query, where)
+        {
+            Database = database,
+            Connection = connection.Length == 0 ? "" : TextOf(data, "connection-file", Path.Combine(own, connection)),
+            Folders = folder is null ? [own] : [folder, own],
+            Sha256 = Sums(data.Section("sha256")),
+            Story = story,
+            MemoryMegabytes = (int)data.Integer("memory", 64, 1 << 20, 4096),
+            TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
+                TimeSpan.FromMinutes(10)),
+        };
+        data.Done();
+        return source;
+    }
+
+    private static (string Query, string Where) Query(ISectionReader data, string folder)
+    {
+        if (data.Has("query") == data.Has("query-file"))
+        {
+            data.Report(data.Has("query") ? InputFaults.NotAllowedTogether : InputFaults.MissingKey,
+                data.Has("query")
+                    ? "Both query and query-file are set."
+                    : "There is no query that presents the patients.",
+                "query", "Write query = \"SELECT * FROM 'patients.csv'\", or name a file with query-file.");
+            return ("", "");
+        }
+        if (data.Has("query"))
+            return (data.Text("query"), $"{data.File}: {data.PathOf("query")}");
+        var file = data.Text("query-file");
+        return (TextOf(data, "query-file", Path.Combine(folder, file)), file);
+    }
+
+    private static string TextOf(ISectionReader data, string key, string path)
+    {
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            data.Report(InputFaults.DataFileMissing, $"The file cannot be read: {path}.",
+                key, "Check the name of the file. A relative name starts at the folder of this file.");
+            return "";
+        }
+    }
+
+    private static ImmutableSortedDictionary<string, Digest> Sums(ISectionReader section)
+    {
+        var sums = ImmutableSortedDictionary.CreateBuilder<string, Digest>(StringComparer.Ordinal);
+        foreach (var file in section.Keys)
+        {
+            var text = section.Text(file);
+            if (Digest.TryParse(text, out var sum))
+                sums[file] = sum;
+            else
+                section.Report(InputFaults.WrongType, "The value is not a SHA-256.", file, "Write 64 hex digits.");
+        }
+        section.Done();
+        return sums.ToImmutable();
+    }
+}

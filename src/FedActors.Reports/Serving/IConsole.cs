@@ -1,0 +1,19 @@
+using FedActors.Reports.Consoles;
+using Microsoft.AspNetCore.Routing;
+
+namespace FedActors.Reports.Serving;
+
+/// <summary>The pages that a <see cref="ConsoleServer"/> serves.</summary>
+public interface IConsole
+{
+    /// <summary>The name of the hospital or the federation.</summary>
+    string Site { get; }
+
+    IReadOnlyList<MenuItem> Menu { get; }
+
+    /// <inheritdoc cref="Frame.Alarm"/>
+    string? Alarm => null;
+
+    /// <summary>Adds the pages and the forms. A handler may throw a fault, which then becomes the page.</summary>
+    void MapPages(IEndpointRouteBuilder routes);
+}

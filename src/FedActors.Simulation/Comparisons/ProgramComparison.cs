@@ -1,0 +1,193 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Protocol.Faults;
+using FedActors.Reports.Comparisons;
+
+namespace FedActors.Simulation.Comparisons;
+
+/// <summary>
+/// For models that a hospital's own program trains. The program trains each other model in as many rounds as the
+/// federation, on the patients of one hospital or of all. It tests each model at one hospital after the other. So the
+/// figures of a hospital do not depend on the order in which the program reports its patients.
+/// </summary>
+internal sealed class ProgramComparison(
+    SimulatedJob job, TrainerProgram program, double threshold, string folder) : IComparison
+{
+    // Nobody looks at more.
+    private const int MostPictures = 60;
+
+    private readonly Records _tests = Records.All(job.Data.TestRecords);
+
+    public PatientTable? TestPatients => null;
+
+    public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
+    {
+        var hospitals = job.Data.Hospitals;
+        var models = new List<TestedModel>();
+        foreach (var (at, one) in hospitals.Index())
+            models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, cancel));
+        var everybody = Records.All(hospitals.Select(one => one.TrainRecords!));
+        models.Add(await TrainAsync("all", everybody, home: 0, cancel));
+        await TestOthersAsync(models, cancel);
+
+        var pooled = models[^1];
+        ImmutableArray<AloneModel> alone = [.. hospitals.Zip(models, Describe)];
+        var obstacle = FindObstacleToEnsemble(alone);
+        var ensemble = obstacle is null ? MeasureEnsemble([.. alone.Select(one => one.Trial!.All)]) : null;
+        return new Baselines(pooled.Parameters, Measure(Join(pooled)), alone, ensemble)
+        {
+            PooledFailed = pooled.Failed,
+            EnsembleFailed = obstacle ?? "",
+        };
+    }
+
+    public async Task<Trial> TestAsync(GlobalModel federated, CancellationToken cancel)
+    {
+        var model = new TestedModel([]);
+        var weights = federated.ParameterBytes();
+        var pictures = new List<DrawnPicture>();
+        foreach (var site in ListSites())
+        {
+            await using var trainer = await OpenAsync(site, cancel);
+            if (pictures.Count >= MostPictures)
+            {
+                model.Parts.Add(site, await trainer.PredictAsync(weights, cancel));
+                continue;
+            }
+            var (predictions, drawn) = await trainer.TestAndDrawAsync(weights, cancel);
+            model.Parts.Add(site, predictions);
+            pictures.AddRange(drawn.Select(one => new DrawnPicture(NameSite(site), one.Caption, one.Image)));
+        }
+        return Join(model)! with { Pictures = [.. pictures.Take(MostPictures)] };
+    }
+
+    /// <param name="home">A script may expect held-out patients in every round. It gets stand-ins for this hospital's.
+    /// </param>
+    private async Task<TestedModel> TrainAsync(string name, Records patients, int home, CancellationToken cancel)
+    {
+        var tests = job.Data.Hospitals[home].TestRecords!;
+        var plan = job.Plan;
+        try
+        {
+            await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
+            var model = job.Start?.Parameters.ToArray() ?? [.. plan.Model.Layout.Start(plan.Seed)];
+            var change = new double[model.Length];
+            var update = new byte[plan.Model.Element.Size() * model.Length];
+            for (var round = 1; round <= plan.Training.Rounds; round++)
+            {
+                var task = new TrainingTask(plan, round, ToBytes(model), (ulong)(plan.Seed + round));
+                await trainer.TrainAsync(task, update, cancel);
+                plan.Model.Element.Read(update, change);
+                TensorPrimitives.Add(model, change, model);
+            }
+            return new TestedModel([.. model]);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return new TestedModel([]) { Failed = e.Message };
+        }
+    }
+
+    // One process of the program tests all models at a site.
+    private async Task TestOthersAsync(List<TestedModel> models, CancellationToken cancel)
+    {
+        foreach (var site in ListSites())
+        {
+            await using var trainer = await OpenAsync(site, cancel);
+            foreach (var model in models.Where(model => model.Failed.Length == 0))
+            {
+                try
+                {
+                    model.Parts.Add(site, await trainer.PredictAsync(ToBytes(model.Parameters.AsSpan()), cancel));
+                }
+                catch (FaultException e)
+                {
+                    model.Failed = e.Message;
+                }
+            }
+        }
+        foreach (var model in models.Where(model => model.Failed.Length == 0 && Measure(Join(model)) is null))
+            model.Failed = "The program measured nothing for this model.";
+    }
+
+    // A site is one of the parts of the test patients.
+    private IEnumerable<int> ListSites() =>
+        Enumerable.Range(0, job.Data.TestRecords.Length).Where(site => job.Data.TestRecords[site].Rows.Length > 0);
+
+    private string NameSite(int site) =>
+        site < job.Data.Hospitals.Length ? $"{job.Data.Hospitals[site].Hospital}" : "Other test patients";
+
+    // The program expects patients to train on too.
+    private Task<ProgramTrainer> OpenAsync(int site, CancellationToken cancel)
+    {
+        var hospital = job.Data.Hospitals[site < job.Data.Hospitals.Length ? site : 0];
+        var tests = job.Data.TestRecords[site];
+        return OpenAsync(site == 0 ? "test" : $"test-{site + 1}", hospital.TrainRecords!, tests, cancel);
+    }
+
+    private async Task<ProgramTrainer> OpenAsync(string name, Records patients, Records tests, CancellationToken cancel)
+    {
+        var trainer = new ProgramTrainer(program, job.FolderOf(patients, tests), Path.Combine(folder, name), _ => { });
+        if ((await trainer.PrepareAsync(job.Plan, cancel)).Fault is not { } fault)
+            return trainer;
+        await trainer.DisposeAsync();
+        throw new FaultException(fault);
+    }
+
+    private Trial? Join(TestedModel model)
+    {
+        if (model.Failed.Length > 0)
+            return null;
+        return new Trial(Predictions.Concat([.. model.Parts.Values]), hospital => model.Parts[hospital]);
+    }
+
+    private AloneModel Describe(HospitalData hospital, TestedModel model)
+    {
+        var trial = Join(model);
+        return new AloneModel(hospital.Hospital, hospital.Train.Units, model.Parameters, Measure(trial))
+        {
+            Failed = model.Failed,
+            Trial = trial,
+        };
+    }
+
+    private string? FindObstacleToEnsemble(ImmutableArray<AloneModel> alone)
+    {
+        if (alone.Any(one => one.Trial is null))
+            return "A hospital has no model of its own.";
+        if (alone.Any(one => one.Trial!.All.Truth.Rows != _tests.Rows.Length))
+            return "The program did not send a prediction for each test patient.";
+        if (alone.Any(one => one.Trial!.All.Match != OutcomeMatch.SameRows))
+            return "The program's outcomes are not those of patients.csv, row by row.";
+        return null;
+    }
+
+    private ComparedMetrics? MeasureEnsemble(List<Predictions> alone) =>
+        ComparedMetrics.Of(job.Data.Test.Pair(Baselines.MeanOf(alone.ConvertAll(one => one.Answers))), threshold);
+
+    private ComparedMetrics? Measure(Trial? trial) => trial is null ? null : ComparedMetrics.Of(trial.All, threshold);
+
+    private byte[] ToBytes(ReadOnlySpan<double> parameters)
+    {
+        var bytes = new byte[job.Plan.Model.Element.Size() * parameters.Length];
+        job.Plan.Model.Element.Write(parameters, bytes);
+        return bytes;
+    }
+
+    private sealed class TestedModel(ImmutableArray<double> parameters)
+    {
+        public ImmutableArray<double> Parameters => parameters;
+
+        /// <summary>Why the model has no figures; empty if it has some.</summary>
+        public string Failed { get; set; } = "";
+
+        /// <summary>The test at each site.</summary>
+        public SortedDictionary<int, Predictions> Parts { get; } = [];
+    }
+}

@@ -1,0 +1,29 @@
+namespace FedActors.Simulation.Federation;
+
+/// <summary>What an <see cref="InProcessFederation"/> has beside its job and its hospitals.</summary>
+public sealed record FederationSetup
+{
+    /// <summary>The most hospitals that mask their vectors. The work of masks grows with the square of their number.
+    /// </summary>
+    public const int MostMasked = 32;
+
+    /// <summary>Builds the job's analysis, at the hub and at the hospitals.</summary>
+    public AnalysisFactory Analyses { get; init; } = AnalysisCatalog.BuiltIn.Create;
+
+    public SimulationStorage Storage { get; init; } = SimulationStorage.InMemory;
+
+    /// <summary>The hospitals' policies and ledgers. A job with noise needs them.</summary>
+    public SimulatedPrivacy Privacy { get; init; } = SimulatedPrivacy.None;
+
+    /// <summary>The weights that <see cref="JobTerms.Weights"/> names; null if it names none.</summary>
+    public GlobalModel? Start { get; init; }
+
+    /// <summary>Held-out patients on which the hub's side tests the models of a training; null for no test.</summary>
+    public PatientTable? Judged { get; init; }
+
+    /// <summary>Whether the hospitals mask and sign. Null: as <see cref="UsesMasks"/> says.</summary>
+    public bool? Masks { get; init; }
+
+    /// <summary>Whether so many hospitals mask and sign, unless <see cref="Masks"/> decides.</summary>
+    public static bool UsesMasks(int hospitals) => hospitals is >= Thresholds.LeastHospitals and <= MostMasked;
+}

@@ -1,0 +1,10 @@
+namespace FedActors.Simulation.Federation;
+
+/// <summary>What the hub holds of a job that is done.</summary>
+/// <param name="Weights">As the hub stores them; no model if the job has none.</param>
+/// <param name="Rounds">All committed rounds, also those of an earlier run.</param>
+public sealed record FinishedJob(JobResult Result, GlobalModel Weights, ImmutableArray<RoundRecord> Rounds)
+{
+    /// <summary>The job's last state; null if an earlier run has finished the job.</summary>
+    public State? State { get; init; }
+}

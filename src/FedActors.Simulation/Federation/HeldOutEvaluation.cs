@@ -1,0 +1,34 @@
+namespace FedActors.Simulation.Federation;
+
+/// <summary>Tests the models of a training on held-out patients, which only a simulation may see. The metrics become a
+/// figure of the round. So the journal keeps them, and a resumed run still has them.</summary>
+internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) : ForwardingAnalysis(inner)
+{
+    /// <summary>The key of the <see cref="RoundFigure"/>.</summary>
+    public const string Key = "heldOut";
+
+    public override State Fold(State state, OpenSum sum)
+    {
+        var next = base.Fold(state, sum);
+        if (NextStep(state) is not { Iteration: > 0, Model: TrainingJob training } step)
+            return next;
+        var isDue = step.Iteration % training.Evaluation.Every == 0 || step.Iteration == training.LastRound;
+        if (!isDue)
+            return next;
+        var metrics = Evaluate(training.Model, next.Weights);
+        return next with { Figures = next.Figures.Add(MetricsJson.ToFigure(Key, metrics)) };
+    }
+
+    private Metrics Evaluate(ModelPlan model, GlobalModel weights)
+    {
+        try
+        {
+            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(weights.As(model.Layout).Parameters, patients));
+        }
+        catch (FaultException)
+        {
+            throw new FaultException(
+                Divergence.Fault("Training diverged. The next model's predictions are not finite."));
+        }
+    }
+}

@@ -1,0 +1,29 @@
+namespace FedActors.Simulation.Federation;
+
+/// <summary>The hub's way to hospitals in its own process. They never go away.</summary>
+/// <param name="haveBooks">False if the hospitals keep no studies. The directory then approves for them.</param>
+internal sealed class SimulatedHospitals(
+    IReadOnlyDictionary<HospitalId, IActorRef> agents, SimulatedStudy study, bool haveBooks) : IHospitalDirectory
+{
+    public ImmutableArray<HospitalId> Members { get; } = [.. agents.Keys.Order()];
+
+    public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
+    {
+        if (!agents.TryGetValue(hospital, out var agent))
+            return false;
+        // The journal holds another run, and the hub would continue it on these patients.
+        if (message is StudyProtocol.AnswersWanted asked && !asked.Requests.All(study.Holds))
+            return true;
+        if (message is StudyProtocol.AnswersWanted wanted && !haveBooks)
+            sender.Tell(Approve(hospital, wanted), agent);
+        else
+            agent.Tell(message, sender);
+        return true;
+    }
+
+    private static StudyProtocol.Answered Approve(HospitalId hospital, StudyProtocol.AnswersWanted wanted)
+    {
+        var answers = wanted.Requests.Select(request => new StudyProtocol.Answer(request, Verdict.Approved));
+        return new StudyProtocol.Answered(hospital, wanted.Number, [.. answers]);
+    }
+}

@@ -1,0 +1,83 @@
+namespace FedActors.Simulation.Federation;
+
+/// <summary>A made-up researcher's study around one job, and the officers' approval of both.</summary>
+internal sealed class SimulatedStudy
+{
+    private const string Name = "simulation";
+    private const string UsualDataset = "patients";
+    private const string Author = "researcher";
+    private const string Officer = "officer";
+
+    // Each simulated hospital's policy and ledger set the limits, so the study sets none.
+    private static readonly PrivacyBudget AnyBudget = new(PrivacyRange.LargestEpsilon, Delta: 0.999);
+
+    /// <param name="job">Outside any study.</param>
+    /// <param name="hospitals">Sorted.</param>
+    public SimulatedStudy(JobContext job, ImmutableArray<HospitalId> hospitals)
+    {
+        if (job.Settings.Dataset.Length == 0)
+            job = job with { Settings = job.Settings with { Dataset = UsualDataset } };
+        var compiled = job.Compile().Within(Name);
+        // The purpose names the job. So a journal that holds another job refuses this study.
+        var plan = new StudyPlan(Name, $"A simulation of the job {compiled.Hash}.", Ethics: "", DateOnly.MaxValue,
+            [Author], hospitals, job.Settings.Dataset, Columns: ["*"], Jobs: [], job.HasNoise ? AnyBudget : null);
+
+        // The journal holds the signatures, so the key must be the same after a restart. It protects nothing.
+        using var key = SiteKey.Create(new FixedBytes(), isSimulated: true);
+        Researcher = new Person(Author, Role.Researcher, key.Public);
+        Study = SignedStudy.Sign(federation: default, plan, Author, key);
+        Job = SignedJob.Sign(Study.Hash, compiled, Author, key);
+    }
+
+    public Person Researcher { get; }
+
+    public SignedStudy Study { get; }
+
+    public SignedJob Job { get; }
+
+    /// <summary>The name by which the hub and the hospitals know the job.</summary>
+    public string JobName => Job.Job.Terms.FullName;
+
+    /// <summary>Whether this is the hash of the study or of its job.</summary>
+    public bool Holds(Digest request) => request == Study.Hash || request == Job.Hash;
+
+    /// <summary>A hospital's book in memory, in which the officer has approved the study and its job.</summary>
+    /// <param name="privacy">Null in a job without noise.</param>
+    public IStoredBook Approve(Roster roster, SitePrivacy? privacy, DateTimeOffset now)
+    {
+        var keys = MemberKey.List(Study.Plan, roster);
+        var patients = (int)(privacy?.Policy.NominalPatients ?? 0);
+        List<StudyEvent> events =
+        [
+            new StudyEvent.StudyReceived(now, Study) { Keys = keys },
+            new StudyEvent.StudyApproved(now, Name, Officer, Snapshot: default, patients, UnplannedJobs: 0) { Keys = keys },
+            new StudyEvent.JobReceived(now, JobName, Job),
+            new StudyEvent.JobDecided(now, JobName, Officer, IsApproved: true, Reason: ""),
+        ];
+        if (privacy?.Ledger is { Ledger: var ledger })
+            events.Add(new StudyEvent.PopulationRecorded(now, Population.Identify(ledger), Officer: "", Reason: ""));
+        return new BookInMemory(events.Aggregate(StudyBook.Empty, (book, @event) => book.Apply(@event)));
+    }
+
+    private sealed class FixedBytes : IRandomSource
+    {
+        public void Fill(Span<byte> bytes) => bytes.Fill(1);
+    }
+
+    private sealed class BookInMemory(StudyBook first) : IStoredBook
+    {
+        private readonly Lock _gate = new();
+        private volatile StudyBook _book = first;
+
+        public StudyBook Read() => _book;
+
+        public void Write(Func<StudyBook, StudyEvent?> decide)
+        {
+            lock (_gate)
+            {
+                if (decide(_book) is { } @event)
+                    _book = _book.Apply(@event);
+            }
+        }
+    }
+}

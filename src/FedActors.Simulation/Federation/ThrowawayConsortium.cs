@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using FedActors.Core.Numerics;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Simulation.Federation;
+
+/// <summary>
+/// Keys for a hub and its hospitals. They exist only in this process. After a restart, a run has new keys and a new
+/// roster, and repeats its open round as the next attempt.
+/// </summary>
+public sealed class ThrowawayConsortium
+{
+    private readonly ImmutableDictionary<HospitalId, SiteKey> _keys;
+    private readonly SharedAgreements _agreements = new();
+
+    private ThrowawayConsortium(ImmutableDictionary<HospitalId, SiteKey> keys, HubIdentity hub)
+    {
+        _keys = keys;
+        Hub = hub;
+    }
+
+    public HubIdentity Hub { get; }
+
+    public static ThrowawayConsortium Of(ImmutableArray<HospitalId> hospitals, params ImmutableArray<Person> people)
+    {
+        var keys = hospitals.ToImmutableDictionary(hospital => hospital, _ => CreateKey());
+        var hub = CreateKey();
+        var publicKeys = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
+        return new ThrowawayConsortium(keys, new HubIdentity(hub, new Roster(hub.Public, publicKeys) { People = people }));
+    }
+
+    public SiteSecurity SecurityOf(HospitalId hospital, ISpool spool) =>
+        new(_keys[hospital], Hub.Roster, new MaskingPolicy(), SecureRandomSource.Instance, spool, _agreements);
+
+    private static SiteKey CreateKey() => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true);
+}

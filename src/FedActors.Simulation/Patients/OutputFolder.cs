@@ -1,0 +1,105 @@
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Storage;
+using FedActors.Simulation.Faults;
+using FedActors.Simulation.Results;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>The folder of a run. Only one process at a time can use it, because two runs cannot share a
+/// journal.</summary>
+public sealed class OutputFolder : IDisposable
+{
+    private static readonly string[] WorkFolders = ["spool", "trainers"];
+
+    private readonly FileStream _lock;
+
+    private OutputFolder(string path, FileStream @lock) => (Path, _lock) = (path, @lock);
+
+    public string Path { get; }
+
+    /// <param name="fresh">Whether to remove the journal and the results of an earlier run. Other files stay.</param>
+    /// <exception cref="FaultException">FA-3001: the folder cannot be written. FA-3002: another process uses
+    /// it. FA-3003: a run would replace files that no run has written.</exception>
+    public static OutputFolder Open(string path, bool fresh)
+    {
+        try
+        {
+            ProtectForeignFiles(path);
+            Directory.CreateDirectory(path);
+            var held = FolderLock.Hold(path) ?? throw new FaultException(new Fault(
+                DataFaults.OutputInUse, "Another run is writing to this folder.",
+                path, "Wait for it, stop it, or give another folder with --out."));
+            if (fresh)
+                Empty(path);
+            return new OutputFolder(path, held);
+        }
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
+        {
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                $"The folder for the results cannot be written: {e.Message.TrimEnd('.')}.",
+                path, "Give another one with --out."));
+        }
+    }
+
+    /// <summary>
+    /// The folder of the simulated hospitals' privacy ledgers. It lies next to the run's folder, because the privacy
+    /// budget stays spent if the run starts over or its results are deleted.
+    /// </summary>
+    public string Ledgers => System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(Path)) + ".ledgers";
+
+    /// <summary>Where the hospitals' own programs work.</summary>
+    public string Trainers => System.IO.Path.Combine(System.IO.Path.GetFullPath(Path), "trainers");
+
+    /// <summary>The folder of another job's run, next to this one.</summary>
+    public static string Beside(string path, string job) =>
+        System.IO.Path.Combine(System.IO.Path.GetDirectoryName(System.IO.Path.TrimEndingDirectorySeparator(
+            System.IO.Path.GetFullPath(path))) ?? path, job);
+
+    /// <summary>Writes the dictionary that the run uses. It never replaces a file that a person has written.</summary>
+    public void WriteDictionary(IEnumerable<DeclaredColumn> entries)
+    {
+        const string Heading = "# The dictionary of this run. Each run replaces this file, so edit a copy.";
+        var file = System.IO.Path.Combine(Path, DictionaryFile.UsualName);
+        if (!File.Exists(file) || File.ReadLines(file).FirstOrDefault(Heading) == Heading)
+            File.WriteAllText(file, $"{Heading}\n{DictionaryFile.Write(entries)}");
+    }
+
+    /// <summary>Removes the journal and the results of an earlier run. Other files stay.</summary>
+    public void Empty() => Empty(Path);
+
+    public void Dispose() => _lock.Dispose();
+
+    // Every run leaves its lock and its journal.
+    private static void ProtectForeignFiles(string path)
+    {
+        if (Exists(".lock") || Exists("state.db"))
+            return;
+        if (WorkFolders.Concat(ResultFolder.ModelFiles).FirstOrDefault(Exists) is { } found)
+            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
+                $"The folder holds '{found}', which is not from a simulation.", path,
+                "Give another folder with --out."));
+
+        bool Exists(string name) => System.IO.Path.Exists(System.IO.Path.Combine(path, name));
+    }
+
+    private static void Empty(string path)
+    {
+        string[] left =
+        [
+            "state.db", "state.db-wal", "state.db-shm", "hospitals.db", "hospitals.db-wal", "hospitals.db-shm",
+            "summary.json", "rounds.jsonl", "model.json", "model.safetensors", "model.onnx", "report.html",
+        ];
+        new ResultFolder(path).DeleteResult();
+        foreach (var file in left)
+            File.Delete(System.IO.Path.Combine(path, file));
+        foreach (var name in WorkFolders)
+        {
+            if (System.IO.Path.Combine(path, name) is var folder && Directory.Exists(folder))
+                Directory.Delete(folder, recursive: true);
+        }
+    }
+}

@@ -1,0 +1,174 @@
+using FedActors.Analyses;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
+using FedActors.Core.Settings;
+using FedActors.Data;
+using FedActors.Data.Drafting;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>Gives a simulation its dictionary: the job's own, or else a draft from the table.</summary>
+internal sealed class SimulatedColumns
+{
+    // A category with more values becomes an input only if the job lists it.
+    private const int MostValues = 100;
+
+    private readonly JobPlan _job;
+    private readonly Preparation _wanted;
+    private readonly string _where;
+    private readonly HashSet<string> _named;
+    private readonly DataDictionary _dictionary;
+
+    /// <exception cref="FaultException">The job names a column that cannot be used, or a row breaks the dictionary.
+    /// </exception>
+    public SimulatedColumns(JobPlan job, Table table, PatientSource source)
+    {
+        _job = job;
+        _wanted = Preparation.Of(job.Model);
+        _where = source.Where;
+        _named = new(_wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
+        if (IsDrafted && job.Model.IsProgram)
+            table = DeclareFiles(table, source);
+        foreach (var name in _named)
+            RequireUsable(name, table);
+        var dictionary = IsDrafted ? Draft(table) : new DataDictionary(job.Dictionary);
+        _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
+        _named.UnionWith(RowFilter.Parse(job.Where, _dictionary).Columns);
+        if (job.HasOwnSettings)
+            _named.UnionWith(AnalysisCatalog.Create(job with { Dictionary = _dictionary.Entries }).Limits.Columns);
+        var check = new DictionaryCheck(table, source);
+        if (IsDrafted)
+            dictionary = new DataDictionary(dictionary.Entries.Where(one => IsWanted(one.Name) || check.Passes(one)));
+        Table = check.Apply(dictionary);
+    }
+
+    /// <summary>The checked table.</summary>
+    public Table Table { get; }
+
+    private bool IsDrafted => _job.Dictionary.IsEmpty;
+
+    /// <summary>The dictionary that the job runs with. A draft has only the columns that the job can use.</summary>
+    /// <param name="trains">Whether FedActors trains a model. Ids and copies of the target would ruin it.</param>
+    /// <param name="notes">Receives what the user should know.</param>
+    public DataDictionary Choose(Cohort cohort, bool trains, List<string> notes)
+    {
+        var wanted = cohort.Table.Columns.Where(column => IsWanted(column.Name) || column.HoldsPaths).ToList();
+        var free = wanted.FindAll(column => !_named.Contains(column.Name) && !column.HoldsPaths);
+        var before = notes.Count;
+        foreach (var column in free.Where(column => _dictionary.Find(column.Name) is null))
+        {
+            var why = IsDrafted ? DictionaryDraft.ExplainUnfit(column, Table.Rows) : null;
+            notes.Add($"{why ?? $"'{column.Name}' is not in the dictionary."} It is not an input.");
+            wanted.Remove(column);
+        }
+        foreach (var (column, why) in trains ? Suspect(cohort, [.. free.Intersect(wanted)]) : [])
+        {
+            var remedy = IsDrafted
+                ? $"It is not an input. To use it all the same, add it: inputs {{ \"*\" {{}}, \"{column.Name}\" {{}} }}"
+                : "To leave it out, list the job's inputs";
+            notes.Add($"'{column.Name}' {why}. {remedy}.");
+            if (IsDrafted)
+                wanted.Remove(column);
+        }
+        if (trains && wanted.Count(column => !column.NamesFiles) == _wanted.Target.Columns.Length)
+            throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
+                string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
+                "Let the query return measurements of the patients beside the target."));
+        notes.AddRange(wanted.AsParallel().AsOrdered()
+            .Select(column => NumberChecks.Doubt(column, Table.Rows)).OfType<string>());
+        if (!IsDrafted)
+            return _dictionary;
+        var draft = _dictionary.Expand(wanted.Select(column => column.Name));
+        notes.AddRange(draft.Entries.SelectMany(DictionaryDraft.Advise));
+        if (_job.Privacy.Mode != PrivacyMode.Off && _job.Model.Kind != ModelKind.External)
+            notes.Add("The ranges and categories of this job come from a dictionary that was drafted from the "
+                + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
+        return draft;
+    }
+
+    private bool IsWanted(string column) => _named.Contains(column) || _wanted.TakesAllColumns && !_job.HasOwnSettings;
+
+    // A program gets the files of each such column, for example images and their masks.
+    private Table DeclareFiles(Table table, PatientSource source)
+    {
+        var entries = FileColumns.Propose(table, source).Where(entry => !_wanted.Target.Columns.Contains(entry.Name));
+        return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
+    }
+
+    private void RequireUsable(string name, Table table)
+    {
+        var key = _wanted.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
+        if (PatientRoles.IsRole(name))
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
+                $"The column '{name}' has a special meaning, and no job can reach it.", key,
+                $"Let the query return it under another name too: {name} AS {name}_code."));
+        if (table.Find(name) is not { } column)
+        {
+            var all = table.Columns.Select(one => one.Name).Where(one => !PatientRoles.IsRole(one)).ToList();
+            var hint = NearestName.Of(name, all) is { } nearest ? $"Did you mean '{nearest}'? " : "";
+            throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
+                _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", all)}."));
+        }
+        if (IsDrafted && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } why)
+            throw new FaultException(new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, why));
+    }
+
+    // The job says what its target is, so nothing about the target's type is guessed.
+    private DataDictionary Draft(Table table)
+    {
+        var draft = DictionaryDraft.Propose(table);
+        var target = _wanted.Target;
+        if (draft.Find(target.Name) is not { } guessed)
+            return draft;
+        var entry = target.Kind switch
+        {
+            OutcomeKind.Class when target.Classes.IsEmpty =>
+                DictionaryDraft.ProposeCategory(table.Find(target.Name)!, table.Rows),
+            OutcomeKind.Class => new DeclaredColumn(guessed.Name, ColumnType.Category)
+            {
+                Values = target.Classes,
+                Missing = guessed.Missing.RemoveRange(target.Classes),
+            },
+            OutcomeKind.Binary or OutcomeKind.Survival =>
+                new DeclaredColumn(guessed.Name, ColumnType.Boolean) { Missing = guessed.Missing },
+            _ => guessed,
+        };
+        return new DataDictionary(draft.Entries.Replace(guessed, entry));
+    }
+
+    private List<KeyValuePair<Column, string>> Suspect(Cohort cohort, List<Column> columns)
+    {
+        if (columns.Count == 0)
+            return [];
+        var trained = cohort.Hospitals.Select(one => one.Train).ToList();
+        var hasSingleRows = cohort.Patients == Table.Rows;
+        var rows = Records.All(trained).InTableOrder.Rows;
+        var firstRows = hasSingleRows ? rows : cohort.Together(trained).FirstRows;
+        var rowsOf = trained.ConvertAll(one => one.Rows);
+        var firstRowsOf = trained.ConvertAll(one => one.FirstRows);
+        var reasons = columns.AsParallel().AsOrdered().Select(column => KeyValuePair.Create(column, Explain(column)!));
+        return [.. reasons.Where(reason => reason.Value is not null)];
+
+        string? Explain(Column column)
+        {
+            if (ColumnChecks.Suspicion(column, _wanted.Target, cohort.Table, rows, rowsOf) is { } suspicion)
+                return suspicion;
+            if (!cohort.HasPatientIds && HospitalChecks.TellsPatients(column, cohort.Table, rows) is { } tells)
+                return tells;
+            if (column.Words.Length > MostValues)
+                return $"has more than {MostValues} different words";
+            if (hasSingleRows)
+                return null;
+            return ColumnChecks.NumbersPatients(column, firstRows) ?? ColumnChecks.NumbersPatients(column, firstRowsOf);
+        }
+    }
+}

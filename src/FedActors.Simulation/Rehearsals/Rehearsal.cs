@@ -1,0 +1,381 @@
+using System.Collections.Concurrent;
+using FedActors.Core.Faults;
+using FedActors.Core.Results;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Officer;
+using FedActors.Hub.Api;
+using FedActors.Hub.Gateway;
+using FedActors.Node.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Reports;
+using FedActors.Runtime.Api;
+using FedActors.Simulation.Faults;
+using FedActors.Simulation.Rehearsals;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>
+/// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then
+/// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node
+/// again. Any other failure of a node ends the rehearsal.
+/// </summary>
+internal sealed class Rehearsal : IAsyncDisposable
+{
+    private const string Hub = LocalFederation.Hub;
+    private const int MostRestarts = 3;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(2);
+
+    // The program ends five seconds after Ctrl+C. The nodes must be gone by then.
+    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
+
+    private readonly RehearsedStudy _study;
+    private readonly string _folder;
+    private readonly Terminal _terminal;
+    private readonly LocalFederation _federation;
+    private readonly int _managementPort;
+    private readonly TaskCompletionSource<Fault> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentDictionary<string, bool> _shownWarnings = [];
+    private readonly SortedDictionary<string, string> _dropouts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _shownRounds = [];
+    private readonly Lock _starting = new();
+    private bool _restartsNodes;
+    private bool _showsWarnings = true;
+
+    /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
+    /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
+    public Rehearsal(RehearsedStudy study, string folder, int port, Terminal terminal)
+    {
+        _study = study;
+        _folder = folder;
+        _terminal = terminal;
+        if (port == 0)
+            port = FreePorts.Reserve();
+        _managementPort = port + 1;
+        _federation = new LocalFederation("rehearsal", Path.Combine(folder, RehearsalFolder.Office),
+            Path.Combine(folder, RehearsalFolder.Nodes), port, terminal.Clock);
+        _federation.Logged += OnLogged;
+    }
+
+    private string Endpoint => $"127.0.0.1:{_managementPort}";
+
+    private HubEndpoint Loopback => HubEndpoint.AtLoopback(Endpoint);
+
+    private IEnumerable<string> Sites => _study.Setup.Hospitals.Select(hospital => hospital.Site);
+
+    private bool IsExact => _study.Jobs.All(job => job.IsExact);
+
+    /// <exception cref="FaultException">FA-8001: a node failed. FA-4003: the job failed.</exception>
+    public async Task<RehearsalResult> RunAsync(CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var work = ConductAsync(stop.Token);
+        await Task.WhenAny(work, _failure.Task);
+        lock (_starting)
+            _restartsNodes = false;
+        if (!_failure.Task.IsCompleted)
+            return await work;
+        await stop.CancelAsync();
+        await Task.WhenAny(work);
+        throw new FaultException(await _failure.Task);
+    }
+
+    /// <summary>Starts the nodes, and submits the job. All hospitals but one approve the study.</summary>
+    /// <exception cref="FaultException">FA-8001: a node failed.</exception>
+    public async Task LeaveApprovalAsync(string site, CancellationToken cancel)
+    {
+        // The visitor finds the nodes' warnings in her console and in the report.
+        _showsWarnings = false;
+        await SuperviseAsync(SubmitAsync());
+        // The consoles tell the visitor what waits.
+        _federation.Logged -= OnLogged;
+
+        async Task SubmitAsync()
+        {
+            await StartNodesAsync(cancel);
+            using var hub = await ConnectAsync(cancel);
+            var researcher = new Researcher(hub, _terminal);
+            await ProposeAsync(hub, researcher, cancel);
+            await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancel)));
+            await SubmitJobsAsync(researcher, cancel);
+        }
+    }
+
+    /// <summary>Waits for some work, unless a node fails first.</summary>
+    /// <exception cref="FaultException">FA-8001: a node failed.</exception>
+    public async Task SuperviseAsync(Task work)
+    {
+        if (await Task.WhenAny(work, _failure.Task) != work)
+            throw new FaultException(await _failure.Task);
+        await work;
+    }
+
+    /// <summary>Connects to the hub as the rehearsal's researcher.</summary>
+    public Task<HubEndpoint> ConnectAsync(CancellationToken cancel) =>
+        HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _terminal, cancel);
+
+    public string LocateNodeFile(string site) => _federation.PathOf(site, "node.conf");
+
+    /// <summary>Says how to reach the nodes, and waits for Ctrl+C. The user may now stop and start nodes.</summary>
+    public async Task KeepAsync(CancellationToken cancel)
+    {
+        _federation.Logged -= OnLogged;
+        Say($"""
+
+            The nodes run until you press Ctrl+C. In another terminal, try:
+              fedactors job list --node {Endpoint}
+              fedactors console --identity {_federation.IdentityOf(LocalFederation.Researcher)}
+              fedactors console --config {LocateNodeFile(Sites.First())}
+              fedactors study show {_study.Name} --identity {_federation.IdentityOf(LocalFederation.Researcher)}
+              fedactors study show {_study.Name} --config {LocateNodeFile(Sites.First())}
+              fedactors releases list --config {LocateNodeFile(Sites.First())}
+              fedactors doctor --config {LocateNodeFile(Sites.First())}
+            """);
+        var ends = _federation.Nodes.Values.Select(async node =>
+        {
+            var fault = await ExplainEndAsync(node).WaitAsync(cancel);
+            var launch = new NodeLaunch(node.Name, _federation.PathOf(node.Name, "node.conf"));
+            Say($"{fault.What} Its log is {fault.Where}. To start it again, run:\n"
+                + $"  {string.Join(' ', launch.Command)} --config {launch.NodeFile}");
+        });
+        await Task.WhenAll(ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _federation.Logged -= OnLogged;
+        await _federation.StopAsync(StopPatience);
+    }
+
+    private async Task<RehearsalResult> ConductAsync(CancellationToken cancel)
+    {
+        var began = _terminal.Clock.GetTimestamp();
+        await StartNodesAsync(cancel);
+        using var hub = await ConnectAsync(cancel);
+        var researcher = new Researcher(hub, _terminal);
+        await ProposeAsync(hub, researcher, cancel);
+        foreach (var site in Sites)
+            await ApproveAsync(site, cancel);
+
+        lock (_starting)
+            _restartsNodes = IsExact;
+        Say("All hospitals have approved the study. "
+            + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
+        var submitted = _terminal.Clock.GetTimestamp();
+        var results = await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancel), cancel);
+        if (_study.IsFromFile)
+            Say($"The jobs took {ResultText.Duration(_terminal.Clock.GetElapsedTime(submitted))}.");
+
+        var warnings = results.SelectMany(result => result.Warnings.Select(
+            warning => _study.IsFromFile ? $"{result.Job}: {warning}" : $"{warning}"));
+        var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
+            .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
+        var single = _study.IsFromFile ? null : results[0];
+        return new RehearsalResult(single?.Job ?? _study.Name, [.. Sites], single?.WeightsSha256,
+            [.. warnings, .. _dropouts.Values], _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
+            [.. nodes])
+        {
+            Tested = single?.Metrics is null ? null : RoundReport.Evaluation(single),
+            ModelSha256 = single?.ModelSha256,
+        };
+    }
+
+    private string NameForProgress(RehearsedJob job) => _study.IsFromFile ? job.Plan.Name : LocateJobFile(job);
+
+    private string LocateJobFile(RehearsedJob job) => _federation.PathOf(Hub, _study.NameFile(job));
+
+    // A second submission of the same job changes nothing.
+    private async Task<List<string>> SubmitJobsAsync(Researcher researcher, CancellationToken cancel)
+    {
+        var names = new List<string>();
+        foreach (var job in _study.Jobs)
+        {
+            var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), text: null, cancel);
+            names.Add(reply.Document.Job);
+        }
+        return names;
+    }
+
+    private async Task<List<JobResult>> RunJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    {
+        var results = new List<JobResult>();
+        foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancel)))
+        {
+            await WatchAsync(hub, name, cancel);
+            var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Plan.Name) : _folder;
+            results.Add(await OperatorCommands.ExportAsync(hub, name, folder, _terminal, cancel));
+        }
+        return results;
+    }
+
+    private async Task StartNodesAsync(CancellationToken cancel)
+    {
+        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies allow what a simulation allows.");
+        _federation.Enrol([Hub, .. Sites]);
+        _federation.Enrol(Core.Identity.Role.Researcher, LocalFederation.Researcher);
+        var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
+        var files = _study.Setup.Hospitals.ToDictionary(
+            hospital => hospital.Site,
+            hospital => new HospitalSetup(_study.Setup, hospital, _federation).Write(_terminal.Clock));
+        // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
+        await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
+        // A few nodes start at a time. Otherwise they would keep the hub from answering.
+        foreach (var sites in Sites.Chunk(4 * Environment.ProcessorCount))
+        {
+            foreach (var site in sites)
+                Start(site, files[site]);
+            await WaitForAsync(async () => [.. sites.Except(await ListConnectedAsync(cancel))], cancel);
+            Say($"Connected: {string.Join(", ", sites)}.");
+        }
+    }
+
+    private async Task ProposeAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
+    {
+        var file = _federation.PathOf(Hub, "study.conf");
+        foreach (var job in _study.Jobs)
+            await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancel);
+        await File.WriteAllTextAsync(file, _study.Write(_terminal.Clock.GetUtcNow()), cancel);
+        await OperatorClient.AskAsync<StudyDetails>(hub, researcher.SignStudy(file), cancel);
+    }
+
+    private async Task ApproveAsync(string site, CancellationToken cancel)
+    {
+        var officer = new DataOfficer(NodeFile.Read(LocateNodeFile(site)), "rehearsal", _terminal.Clock);
+        await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
+        await Task.Run(() => officer.Approve(_study.Name, RehearsedStudy.UnplannedJobs), cancel);
+    }
+
+    private NodeProcess Start(string site, string nodeFile, int restarts = 0)
+    {
+        var node = _federation.Start(new NodeLaunch(site, nodeFile));
+        _ = WatchNodeAsync(node, nodeFile, restarts);
+        return node;
+    }
+
+    private async Task WatchNodeAsync(NodeProcess node, string nodeFile, int restarts)
+    {
+        var exitCode = await node.Ended;
+        if (restarts > 0 && NodeLog.RunsAlready(node.Lines))
+        {
+            Say($"  Somebody else has started node {node.Name}. The rehearsal will not stop that process.");
+            return;
+        }
+        var fault = await ExplainEndAsync(node);
+        lock (_starting)
+        {
+            if (_restartsNodes && restarts < MostRestarts && NodeLog.WasEndedFromOutside(exitCode))
+            {
+                Say($"  {fault.What} The job waits for it, so it is started again.");
+                Start(node.Name, nodeFile, restarts + 1);
+                return;
+            }
+        }
+        _failure.TrySetResult(fault);
+    }
+
+    // If the hub does not return, its supervisor reports the failure, and RunAsync cancels this loop.
+    private async Task<T> RepeatIfHubIsAwayAsync<T>(Func<Task<T>> commands, CancellationToken cancel)
+    {
+        for (var pauses = 0; ; pauses++)
+        {
+            try
+            {
+                return await commands();
+            }
+            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartPatience)
+            {
+                await Task.Delay(PollInterval, _terminal.Clock, cancel);
+            }
+        }
+    }
+
+    private static bool IsHubAway(FaultException e) => e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady;
+
+    private static async Task<Fault> ExplainEndAsync(NodeProcess node) =>
+        NodeLog.ExplainEnd(node.Name, await node.Ended, node.Lines, node.LogFile);
+
+    private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancel)
+    {
+        var began = _terminal.Clock.GetTimestamp();
+        while (await listMissing() is [var missing, ..])
+        {
+            if (_terminal.Clock.GetElapsedTime(began) > StartPatience)
+                throw new FaultException(new Fault(SimulationFaults.RehearsalNodeFailed,
+                    $"Node {missing} was not ready after {StartPatience.TotalSeconds} s.",
+                    _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
+            await Task.Delay(PollInterval, _terminal.Clock, cancel);
+        }
+    }
+
+    private async Task<IEnumerable<string>> ListConnectedAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var request = new OperatorRequest.ListHospitals();
+            var listing = await OperatorClient.AskAsync<HospitalListing>(Loopback, request, cancel);
+            return listing.Hospitals.Where(hospital => hospital.Attached).Select(hospital => hospital.Name);
+        }
+        catch (FaultException e) when (IsHubAway(e))
+        {
+            return [];
+        }
+    }
+
+    private async Task WatchAsync(HubEndpoint hub, string job, CancellationToken cancel)
+    {
+        await foreach (var reply in OperatorCommands.WatchAsync(hub, job, cancel))
+        {
+            switch (reply.Document)
+            {
+                case JobStatus { IsDone: false } end:
+                    throw JobFailure(job, end);
+                case CommittedRound round:
+                    ShowAttempt(job, reply.Text, round.Round, round.Dropped);
+                    break;
+                case FailedAttempt attempt:
+                    ShowAttempt(job, reply.Text, attempt.Round, attempt.Dropped);
+                    break;
+            }
+        }
+    }
+
+    private FaultException JobFailure(string job, JobStatus end) => new(
+        end.ChooseExitCode(),
+        new Fault(JobFaults.JobFailed, $"Job '{job}' has {end.Stage} at the hub: {end.Reason}",
+            _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
+
+    private void ShowAttempt(string job, string text, int round, IEnumerable<DroppedHospital> dropped)
+    {
+        if (!_shownRounds.Add($"{job} {text}"))
+            return;
+        if (!_study.IsFromFile)
+            Say($"  {text}");
+        // An exact job repeats the round with the missing hospital.
+        if (IsExact)
+            return;
+        foreach (var (hospital, _, reason, detail) in dropped)
+        {
+            var warning = $"{hospital} dropped out of {job}, first in round {round} ({reason}). {detail}";
+            if (_dropouts.TryAdd(hospital, warning.TrimEnd()))
+                Say($"  {warning}");
+        }
+    }
+
+    // A hospital hides a failed training from the hub, because the failure may depend on a patient. Only its log tells.
+    private void OnLogged(NodeProcess node, string line)
+    {
+        var (level, message) = NodeLog.Split(line);
+        if (level == "error" && node.Name != Hub)
+            _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
+        // The rehearsal plays the officers itself.
+        else if (!_showsWarnings || message.Contains("waits for the data officer", StringComparison.Ordinal))
+            return;
+        else if (level == "warning" && _shownWarnings.TryAdd(message, true))
+            Say($"  [{node.Name}] {message}");
+        else if (TransferProgress.IsProgress(message))
+            Say($"  [{node.Name}] {message}");
+    }
+
+    private void Say(string text) => _terminal.ProgressText.WriteLine(text);
+}

@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Simulation.Rehearsals;
+
+/// <summary>The document of <c>fedactors rehearse --json</c>.</summary>
+/// <param name="WeightsSha256">Null for a statistics job.</param>
+/// <param name="Out">The folder with the exported result.</param>
+/// <param name="Node">The hub's management endpoint, for <c>--node</c>.</param>
+internal sealed record RehearsalResult(
+    string Job,
+    ImmutableArray<string> Hospitals,
+    string? WeightsSha256,
+    ImmutableArray<string> Warnings,
+    double DurationSeconds,
+    string Out,
+    string Node,
+    ImmutableArray<RehearsalResult.Process> Nodes)
+{
+    /// <summary>How the final model did in the hospitals' test, in one sentence; null if they did not test it.</summary>
+    public string? Tested { get; init; }
+
+    /// <summary>As in <c>result.json</c>; null for a statistics job.</summary>
+    public string? ModelSha256 { get; init; }
+
+    public sealed record Process(string Name, int Pid, string Log);
+}

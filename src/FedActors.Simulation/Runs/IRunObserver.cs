@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Reports;
+using FedActors.Reports.Comparisons;
+
+namespace FedActors.Simulation.Runs;
+
+/// <summary>Observes a run. The calls come in order, one at a time, from any thread. They must return at
+/// once.</summary>
+public interface IRunObserver
+{
+    /// <summary>The job and its data have been read and checked; training begins.</summary>
+    void Started(RunHeader header);
+
+    /// <summary>A round was committed.</summary>
+    void RoundClosed(RoundLine line, int totalRounds);
+
+    /// <summary>A message for the user during the run, in one sentence.</summary>
+    void Note(string text);
+}
+
+/// <param name="Hospitals">The number of hospitals.</param>
+/// <param name="Rounds">The number of rounds of the job.</param>
+/// <param name="CommittedRounds">Rounds that an earlier run committed; 0 for a new run.</param>
+/// <param name="Figure">The name of the metric that is shown for each round.</param>
+public sealed record RunHeader(
+    string Job, string Algorithm, int Hospitals, int Rounds, int CommittedRounds, string OutDirectory,
+    string Figure = "AUROC")
+{
+    /// <summary>Whether the job stops at convergence, so that <see cref="Rounds"/> is only a limit.</summary>
+    public bool IsExactFit { get; init; }
+}
+
+/// <summary>The outcome of a run.</summary>
+/// <param name="Rounds">All committed rounds, including those of an earlier run.</param>
+/// <param name="Words">The words that the job uses for its cases.</param>
+/// <param name="AlreadyFinished">Whether the folder already held the finished run, so nothing was trained.</param>
+/// <param name="ResumedAfterRound">The last round that an earlier run committed; 0 for a new run.</param>
+public sealed record RunOutcome(
+    RunSummary Summary,
+    ImmutableArray<RoundLine> Rounds,
+    CaseWords Words,
+    string OutDirectory,
+    bool AlreadyFinished,
+    int ResumedAfterRound)
+{
+    /// <summary>A warning if training did not go well, with what to check; else null.</summary>
+    public Fault? Warning { get; init; }
+}

@@ -1,0 +1,163 @@
+using System.Collections.Immutable;
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Core.Tests.Steps;
+
+/// <summary>The rules that hold for every analysis, whatever its author has written.</summary>
+public sealed class AnalysisRunTests
+{
+    private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(4);
+
+    private static readonly JobContext Plain = new(new JobTerms("job", new CohortRules()), new JobSettings());
+
+    private static readonly JobContext Noisy = Plain.With(new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1));
+
+    [Test]
+    public void Each_step_with_noise_has_its_own_grant_and_all_cost_the_jobs_epsilon_together()
+    {
+        var run = Open(Noisy, planned: [0.25, 0.75], new Count(Noisy, 0.25), new Count(Noisy, 0.75));
+
+        var first = run.PlanRound(State.Empty, Hospitals);
+        var second = run.PlanRound(Fold(first), Hospitals);
+        var charges = new[] { first.Price(new RoundId("job", 1, 1)), second.Price(new RoundId("job", 2, 1)) };
+
+        Assert.That(charges[0].PlanHash, Is.Not.EqualTo(charges[1].PlanHash));
+        Assert.That(charges.Select(charge => charge.Terms.Cost.Epsilon), Is.EqualTo(new[] { 0.25, 0.75 }).Within(0.01));
+        Assert.That(run.Price(Hospitals.Length).Epsilon, Is.InRange(1, 1.01));
+    }
+
+    [Test]
+    public void A_step_cannot_leave_out_the_noise_of_its_job() =>
+        AssertMismatch(() => Open(Noisy, planned: [1], new Count(Plain)).NextStep(State.Empty));
+
+    [Test]
+    public void A_step_cannot_cost_more_than_was_planned() =>
+        AssertMismatch(() => Open(Noisy, planned: [0.5], new Count(Noisy, 1)).NextStep(State.Empty));
+
+    [Test]
+    public void A_step_cannot_choose_its_own_epsilon()
+    {
+        var weaker = Noisy.With(Noisy.Privacy with { Epsilon = 8 });
+
+        AssertMismatch(() => Open(Noisy, planned: [1], new Count(weaker)).NextStep(State.Empty));
+    }
+
+    [Test]
+    public void An_analysis_cannot_release_a_sum_that_it_has_not_planned()
+    {
+        var run = Open(Noisy, planned: [1], new Count(Noisy), new Count(Noisy));
+        var state = Fold(run.PlanRound(State.Empty, Hospitals));
+
+        AssertMismatch(() => run.NextStep(state));
+    }
+
+    [TestCase]
+    [TestCase(0.6, 0.6)]
+    [TestCase(1.5, -0.5)]
+    public void The_planned_steps_must_divide_the_jobs_budget(params double[] shares) =>
+        AssertMismatch(() => Open(Noisy, shares, new Count(Noisy)));
+
+    [Test]
+    public void A_sum_with_too_small_a_share_of_the_patients_does_not_count()
+    {
+        var job = Plain with { Terms = Plain.Terms with { Cohort = new CohortRules { MinimumSampleShare = 0.5 } } };
+        var round = Open(job, planned: [], new Count(job) { FullWeight = 100 }).PlanRound(State.Empty, Hospitals);
+        var sum = AddZeros(round);
+
+        Assert.That(round.FindShortage(sum with { TotalWeight = 50 }), Is.Null);
+        Assert.That(round.FindShortage(sum with { TotalWeight = 49 }), Is.Not.Null);
+    }
+
+    [Test]
+    public void The_hub_can_add_only_what_the_job_asks_for()
+    {
+        JobStart[] starts = [new(Digest.Of([1]), "", 0), new(null, "{}", 0), new(null, "", 100)];
+
+        foreach (var start in starts)
+        {
+            var refused = Assert.Throws<FaultException>(() => JobContext.Read(Plain.Compile() with { Start = start }))!;
+            Assert.That(refused.Faults[0].Code, Is.EqualTo("FA-8116"));
+        }
+        Assert.That(JobContext.Read(Noisy.Compile() with { Start = starts[2] }).Patients, Is.EqualTo(100));
+    }
+
+    [TestCase("""{"new-setting":1}""", "FA-1003", "job.new-setting")]
+    [TestCase("""{"privacy":{"mode":"off","groups":2}}""", "FA-1003", "job.privacy.groups")]
+    [TestCase("""{"dictionary":[null]}""", "FA-1004", "job.dictionary")]
+    [TestCase("""{"where":null}""", "FA-1004", "job.where")]
+    [TestCase("""{"privacy":{"mode":7}}""", "FA-1004", "job.privacy.mode")]
+    [TestCase("""{"minimum-count":-5}""", "FA-1005", "job.minimum-count")]
+    [TestCase("""{"secure-aggregation":{"range":0}}""", "FA-1005", "job.secure-aggregation.range")]
+    public void Settings_that_were_written_by_hand_are_checked(string settings, string code, string where)
+    {
+        var refused = Assert.Throws<FaultException>(() => JobContext.Read(CompiledJob.Seal(Plain.Terms, settings)))!;
+
+        Assert.That((refused.Faults[0].Code, refused.Faults[0].Where), Is.EqualTo((code, where)));
+    }
+
+    [Test]
+    public void Settings_that_the_terms_do_not_name_are_refused() => Assert.Throws<FaultException>(
+        () => JobContext.Read(Plain.Compile() with { Settings = Noisy.Compile().Settings }));
+
+    [Test]
+    public void How_long_the_hub_waits_changes_the_signature_but_not_the_run()
+    {
+        var usual = Plain.Compile();
+        var patient = usual with { Terms = usual.Terms with { PhaseDeadline = TimeSpan.FromHours(1) } };
+
+        Assert.That(patient.Hash, Is.EqualTo(usual.Hash));
+        Assert.That(new SignedJob(default, patient, "ada", default).Hash,
+            Is.Not.EqualTo(new SignedJob(default, usual, "ada", default).Hash));
+    }
+
+    private static void AssertMismatch(Action code) =>
+        Assert.That(Assert.Throws<FaultException>(code)!.Faults[0].Number, Is.EqualTo(SumFaults.SecaggPlanMismatch));
+
+    private static AnalysisRun Open(JobContext job, double[] planned, params Count[] steps) =>
+        AnalysisRun.Open(job.Compile(), read => new Counts(read, planned, steps));
+
+    private static State Fold(RoundTask round) => round.Run.Fold(round, AddZeros(round));
+
+    private static DecodedSum AddZeros(RoundTask round)
+    {
+        var code = round.Code;
+        var vector = new byte[code.Bytes];
+        code.EncodeWhole([0], weight: 1, vector);
+        var sum = new ModularSum(code.RingBits, code.Bytes);
+        foreach (var _ in round.Cohort)
+            sum.Add(vector);
+        return code.Decode(sum.Words.ToArray(), round.Cohort.Length)!;
+    }
+
+    private sealed record Count(JobContext Job, double Share = 1) : IQuestion
+    {
+        public int Length => 1;
+
+        public long? FullWeight { get; init; }
+    }
+
+    private sealed class Counts(JobContext job, double[] planned, Count[] steps) : IAnalysis
+    {
+        public Disclosure Limits { get; } =
+            new(steps.Length) { Noise = [.. planned.Select(share => StepNoise.ForSum(job, 1, share))] };
+
+        public Step? NextStep(State state)
+        {
+            if (steps.ElementAtOrDefault(state.Sums) is not { } count)
+                return null;
+            return new SumStep("count", count.Job, count, count.Share) { FullWeight = count.FullWeight };
+        }
+
+        public State Fold(State state, OpenSum sum) => state;
+
+        public JobResult Finish(State state, JobResult result) => result;
+    }
+}
