@@ -2,6 +2,7 @@ using Akka.Actor;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Commands;
 using Petabridge.Cmd;
 using Petabridge.Cmd.Host;
 
@@ -43,7 +44,7 @@ public sealed class FedCommandActor : CommandHandlerActor
         try
         {
             var request = command.Parse(argument => ReadValue(command, argument, typed));
-            await foreach (var reply in command.RunAsync(_hub, request, _end.Token))
+            await foreach (var reply in HubCommands.RunAsync(_hub, request, _end.Token))
                 foreach (var line in reply.Text.Split('\n'))
                     sender.Tell(new CommandResponse(line, false));
             sender.Tell(CommandResponse.Empty);

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Api;
+using FedActors.Runtime.Commands;
 using Petabridge.Cmd;
 
 namespace FedActors.PetabridgeCmd;

@@ -1,3 +1,4 @@
+using FedActors.Protocol.Machines;
 using Akka.Actor;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
@@ -19,7 +20,7 @@ public sealed class HospitalAgent : JournalingActor
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
     /// snapshots.</param>
     public HospitalAgent(HospitalSite site, ModelCaches models, string journalPlugin)
-        : base(new HospitalMachine(site, models), site.Privacy?.Clock ?? TimeProvider.System, hub: null)
+        : base(new HospitalMachine(site, models), site.Privacy?.Clock ?? TimeProvider.System, new MachineHost(Context))
     {
         _site = site;
         JournalPluginId = journalPlugin;
@@ -61,7 +62,7 @@ public sealed class HospitalAgent : JournalingActor
                     Host.Find(upload.To).Tell(chunk);
                 break;
             case HospitalMachine.DeleteMasked delete:
-                _site.Security?.Spool.Remove(delete.Session);
+                _site.Security.Spool.Remove(delete.Session);
                 break;
             default:
                 base.CarryOut(effect);

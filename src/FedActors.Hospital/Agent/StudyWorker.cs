@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Actors;
 

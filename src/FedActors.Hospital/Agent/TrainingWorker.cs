@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Storage;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 

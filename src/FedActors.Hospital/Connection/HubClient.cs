@@ -16,8 +16,8 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// A hospital's HTTPS requests to its hub, through a proxy if there is one. <see cref="HospitalPort"/> answers them. If
-/// the hub has several nodes, the client finds the one that leads. Thread-safe.
+/// A hospital's HTTPS requests to its hub, through a proxy if there is one. If the hub has several nodes, the client
+/// finds the one that leads. Thread-safe.
 /// </summary>
 public sealed class HubClient : IHubClient
 {
@@ -236,10 +236,10 @@ public sealed class HubClient : IHubClient
         var now = _admission.Clock.GetUtcNow();
         // Another federation can have the same name.
         if (shown?.Issuer == root.Subject && Certificates.FaultOf(shown, root, Certificates.ServerUsage, now, "")
-            is var fault and not { Number: RuntimeFaults.CertificateUntrusted })
+            is var fault && fault?.Number != RuntimeFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
-                $"{_hub}", fault?.Number == RuntimeFaults.CertificateOutOfDate
+                $"{_hub}", IsOutOfDate(fault)
                     ? "Check this machine's clock. If it is right, tell the hub's operator that the certificate "
                         + "has expired."
                     : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
@@ -248,6 +248,9 @@ public sealed class HubClient : IHubClient
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
                 + "The connection needs certificates on both sides, so it cannot pass such a device.");
     }
+
+    private static bool IsOutOfDate(Fault? fault) => fault is not null
+        && fault.Number.IsAnyOf(RuntimeFaults.CertificateOutOfDate, RuntimeFaults.CertificateNotYetValid);
 
     // Only host and port, because the system's address can hold a password. Null if there is no proxy.
     private string? ProxyTo(HostPort hub) => AddressOfProxyTo(hub)?.Authority;

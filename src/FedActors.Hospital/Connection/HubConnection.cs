@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;

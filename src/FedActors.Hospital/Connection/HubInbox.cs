@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 

@@ -1,17 +1,16 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using static FedActors.Actors.Transport.HubInbox;
+using FedActors.Runtime.Transport;
 using static FedActors.Hospital.Agent.HospitalMachine;
+using static FedActors.Hospital.Connection.HubInbox;
 using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Hospital.Connection;
@@ -104,8 +103,8 @@ internal sealed class JobInbox : ReceiveActor
                     _mayBeComputing = true;
                     _agent.Tell(next.Message, RelayOf(next.Conversation));
                     break;
-                case RoundProtocol.UploadRequested { File: not null, Total: { } total } request:
-                    BeginUpload(request, request.File!.Value, total, next.Conversation);
+                case RoundProtocol.UploadRequested { File: { } file, Total: { } total } request:
+                    BeginUpload(request, file, total);
                     break;
                 // Connections repeat messages. The job may have continued since.
                 case RoundProtocol.JobClosed closed
@@ -178,7 +177,7 @@ internal sealed class JobInbox : ReceiveActor
             {
                 // A hub that has just restarted offers no file yet. Its new session then cancels this wait, and the
                 // download continues with its new offer.
-                if (e is HubException { Fault.Number: HospitalFaults.FileNotOffered })
+                if (e is HubException { Fault.Number: var number } && number == HospitalFaults.FileNotOffered)
                     await Task.Delay(Patience, _settings.Clock, fetch.Token);
                 file.End();
                 throw;
@@ -228,7 +227,7 @@ internal sealed class JobInbox : ReceiveActor
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
-    private void BeginUpload(RoundProtocol.UploadRequested request, Digest file, long total, long conversation)
+    private void BeginUpload(RoundProtocol.UploadRequested request, Digest file, long total)
     {
         _upload?.Cancel();
         var upload = _upload = new CancellationTokenSource();
@@ -260,23 +259,13 @@ internal sealed class JobInbox : ReceiveActor
         {
             try
             {
-                return await _agent.Ask<IFromHospital>(
-                    request with { FromOffset = offset, Credit = 1 }, Patience, stop) switch
-                {
-                    MaskedChunk masked => masked.Bytes,
-                    RoundProtocol.UpdateChunk plain => plain.Bytes,
-                    var other =>
-                        throw new InvalidOperationException($"{other.GetType().Name} is not a piece of an update."),
-                };
+                var wanted = request with { FromOffset = offset, Credit = 1 };
+                return (await _agent.Ask<MaskedChunk>(wanted, Patience, stop)).Bytes;
             }
             catch (AskTimeoutException)
             {
                 var lost = new Fault(HospitalFaults.FileNotOffered, "The hospital does not have its update any more.",
                     $"{request.Id}", "Nothing. The hospital takes part in the next attempt.");
-                // Tell the hub, or it waits until the round's deadline. A secure sum has a shorter deadline.
-                if (request.Session is null)
-                    RelayOf(conversation).Tell(new RoundProtocol.Declined(
-                        request.Id, _settings.Hospital, DropReason.Withdrew, $"{lost.Code}: {lost.What}"), _inbox);
                 throw new HubException(lost, isFinal: true);
             }
         }

@@ -167,4 +167,9 @@ public static class HospitalFaults
     /// hospital.</summary>
     /// <remedy>Stop the node, reconcile the ledger as [backup.md](backup.md) says, and start the node.</remedy>
     public static readonly FaultNumber LedgerNotReconciled = new(8404, ExitCode.Refused);
+
+    /// <summary>A hospital's file names a privacy policy without a ledger, or a ledger without a policy. The node needs
+    /// both: the policy sets the limits, and the ledger counts what is spent.</summary>
+    /// <remedy>Name both files, or neither. Without them, the hospital declines every job with noise.</remedy>
+    public static readonly FaultNumber PolicyWithoutLedger = new(1087, ExitCode.BadInput);
 }

@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using FedActors.Analyses;
 using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Data.Queries;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
@@ -25,9 +24,6 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
 
     private const int Width = 100;
     private const int WidestKey = 40;
-
-    // The page says these in its own words. The hospital compares the dictionary with its own, and ignores job.data.
-    private static readonly string[] KeysInWords = ["name", "dataset", "where", "dictionary", "data"];
 
     /// <param name="Paragraphs">A paragraph that begins with spaces belongs to the one before.</param>
     public sealed record Section(string Heading, ImmutableArray<string> Paragraphs)
@@ -48,8 +44,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             Collect("Why", DescribePurpose(review.Plan)),
             Collect("Which patients and columns", DescribeData(review)),
             Collect("What leaves the hospital", DescribeJobs(review)),
-            .. review.Plan.Jobs.Zip(review.Planned, (text, job) => TabulateSettings(job, "planned", text)),
-            .. review.Amendments.Select(job => TabulateSettings(review.Read(job), "not planned", job.Signed.Text)),
+            .. review.Planned.Select(job => TabulateSettings(review, job, "planned")),
+            .. review.Amendments.Select(job => TabulateSettings(review, review.Read(job), "not planned")),
             Collect("Who can read it", DescribeReaders(review)),
             Collect("Privacy budget", DescribeBudget(review)),
             Collect("Remaining risks", DescribeRisks(review)),
@@ -61,9 +57,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     }
 
     /// <summary>What one job of the study asks, as the page says it.</summary>
-    /// <param name="text">The job's signed text.</param>
-    public static Section Describe(StudyJob job, string stage, string text) =>
-        Collect(job.Plan.ShortName, DescribeJob(job, stage)) with { Settings = ListSettings(job, text) };
+    public static Section Describe(StudyJob job, string stage, AnalysisCatalog analyses) =>
+        Collect(job.Job.ShortName, DescribeJob(job, stage)) with { Settings = ListSettings(job, analyses) };
 
     /// <summary>A researcher's text without characters that could hide, reorder or push away words. Each run of them,
     /// and of spaces, becomes one space. Nothing is cut off, and the line keeps its indent.</summary>
@@ -105,17 +100,16 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
         }
     }
 
-    private static Section TabulateSettings(StudyJob job, string stage, string text)
+    private static Section TabulateSettings(StudyReview review, StudyJob job, string stage)
     {
-        var settings = ListSettings(job, text);
+        var settings = ListSettings(job, review.Node.Analyses);
         var lead = settings.IsEmpty ? "All settings have their defaults." : "These settings differ from the defaults:";
-        return new Section($"Settings of job {job.Plan.ShortName} ({stage})", [lead]) { Settings = settings };
+        return new Section($"Settings of job {job.Job.ShortName} ({stage})", [lead]) { Settings = settings };
     }
 
-    private static ImmutableArray<Setting> ListSettings(StudyJob job, string text) =>
+    private static ImmutableArray<Setting> ListSettings(StudyJob job, AnalysisCatalog analyses) =>
     [
-        .. JobFile.Of(text, job.Plan.Name, []).ListChangedSettings()
-            .Where(setting => !KeysInWords.Contains(setting.Key.Split('.')[0]))
+        .. ChangedSettings.List(job.Job, analyses.Find(job.Job.Settings.Analysis)!)
             .Select(setting => new Setting(Clean(setting.Key), Clean(setting.Value))),
     ];
 
@@ -194,7 +188,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     {
         try
         {
-            var dataset = review.Node.Hospital!.Datasets.FirstOrDefault(one => one.Name == review.Plan.Dataset);
+            var dataset = review.Node.Settings.Datasets.FirstOrDefault(one => one.Name == review.Plan.Dataset);
             return dataset?.ReadDictionary() ?? new DataDictionary();
         }
         catch (FaultException)
@@ -209,12 +203,14 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             + "sums can reveal patients.";
         foreach (var job in review.Planned)
         {
-            var arrived = review.Study.Jobs.Find(known => known.Name == job.Plan.Name
-                && review.Reader.IsPlanned(review.Study.Signed, review.Read(known)));
+            var arrived = review.Study.Jobs.Find(known => known.Name == job.Job.Name
+                && review.IsPlanned(review.Read(known)));
             var stage = arrived is null ? "planned" : $"planned, {DescribeStage(review, arrived)}";
             foreach (var paragraph in DescribeJob(job, stage))
                 yield return paragraph;
         }
+        foreach (var job in review.Unknown)
+            yield return $"Job {job.Name} (planned) sends nothing: this node declines it. {job.Why.What}";
         foreach (var job in review.Amendments)
         {
             foreach (var paragraph in DescribeJob(review.Read(job),
@@ -240,8 +236,9 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
 
     private static IEnumerable<string> DescribeJob(StudyJob job, string stage)
     {
-        var plan = job.Plan;
-        yield return $"Job {plan.ShortName} ({stage}) {job.Limits.Work.FirstOrDefault() ?? DescribeWork(plan)}.";
+        var plan = job.Job;
+        var work = job.Limits.Work.FirstOrDefault() ?? $"runs the analysis {plan.Settings.Analysis}";
+        yield return $"Job {plan.ShortName} ({stage}) {work}.";
         foreach (var formula in job.Limits.Work.Skip(1))
             yield return $"  {formula}";
         yield return $"  Patients: {(plan.Where.Length == 0 ? "all" : $"those with {RowFilter.Parse(plan).Text}")}.";
@@ -251,29 +248,21 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             ? $"  With noise ({EnumText.Of(plan.Privacy.Mode)}): {job.Cost}."
             : $"  Without noise. Its result hides counts below {plan.MinimumCount}, "
                 + "but rates and curves can imply them.";
-        if (plan.TrainsWithoutNoise)
-            yield return $"  It trains by gradient steps ({EnumText.Of(plan.Training.Algorithm)}). "
-                + Disclosure.RowsWarning;
+        if (job.Limits.CanHoldRows)
+            yield return $"  It trains by gradient steps{NameAlgorithm(job)}. {Disclosure.RowsWarning}";
         if (job.Limits.HasArithmetic)
             yield return "  It computes with columns. Check that no formula is made to single out one patient.";
         if (job.Limits.ShowsHospitals)
             yield return "  BY HOSPITAL: its result shows this hospital's own estimates, under its name.";
-        if (plan.StartFrom is { } earlier)
+        if (plan.Terms.EarlierJob is { } earlier)
             yield return $"  It starts from the model of job {earlier}. Its own noise does not protect that model.";
         if (plan.Privacy.IsDistributed)
             yield return "  The hospitals share the noise. "
                 + $"Its bound fails if more than {plan.Privacy.AssumedColluders} of them help the hub.";
-        if (!plan.SecureAggregation.Enabled)
-            yield return "  NOT MASKED: the hub can read this hospital's own sums.";
     }
 
-    private static string DescribeWork(JobPlan plan) => plan.Model.Kind switch
-    {
-        ModelKind.None => "describes the patients in a table",
-        ModelKind.External => $"trains a model with your own program '{plan.Model.Trainer}'",
-        var kind =>
-            $"fits a model ({EnumText.Of(kind)}) that predicts {Join(Preparation.Of(plan.Model).Target.Columns)}",
-    };
+    private static string NameAlgorithm(StudyJob job) =>
+        job.Run.Model is TrainingJob training ? $" ({EnumText.Of(training.Training.Algorithm)})" : "";
 
     private static IEnumerable<string> DescribeReaders(StudyReview review)
     {
@@ -281,9 +270,8 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
             + "publish them. Results have no figures of single hospitals, unless a job above says BY HOSPITAL.";
         yield return "The totals of all hospitals, with small counts that results hide: the hub, and the nodes of the "
             + "study's hospitals.";
-        yield return "This hospital's own sums: nobody, unless a job above says that it is not masked. But if most "
-            + "other hospitals help the hub, or if only this hospital has a value, the totals reveal them. "
-            + "The remaining risks below may name another way.";
+        yield return "This hospital's own sums: nobody. But if most other hospitals help the hub, or if only this "
+            + "hospital has a value, the totals reveal them. The remaining risks below may name another way.";
     }
 
     private static IEnumerable<string> DescribeBudget(StudyReview review)
@@ -303,7 +291,7 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
 
     private static IEnumerable<string> DescribeRisks(StudyReview review)
     {
-        var rule = TryReadPolicy(review)?.WithoutNoise ?? review.Node.Hospital!.WithoutNoise;
+        var rule = TryReadPolicy(review)?.WithoutNoise ?? review.Node.Settings.WithoutNoise;
         if (rule == WithoutNoise.Refuse)
         {
             yield return "Your policy refuses jobs without noise. "
@@ -352,22 +340,22 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
     private static IEnumerable<string> DescribeCommands(StudyReview review)
     {
         var target = $"{review.Plan.Name} --config {review.Node.File}";
-        if (review.Verdict == Core.Studies.Verdict.Ended)
+        if (review.Verdict == Protocol.Studies.Verdict.Ended)
         {
             yield return "The study has ended. Nothing more leaves for it.";
             yield break;
         }
-        if (review.Verdict != Core.Studies.Verdict.Approved)
+        if (review.Verdict != Protocol.Studies.Verdict.Approved)
         {
             var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
             yield return $"  fedactors study approve {target}{keys}";
             yield return $"  fedactors study refuse {target} --reason TEXT";
         }
         foreach (var job in review.Waiting)
-            yield return $"  fedactors study approve {target} --job {review.Read(job).Plan.ShortName}";
+            yield return $"  fedactors study approve {target} --job {review.Read(job).Job.ShortName}";
         yield return "You can withdraw at any time. The next sum then stays here. What has left cannot be called back.";
         yield return $"  fedactors study withdraw {target}";
-        yield return "To read a job's whole file, and to see what has left:";
+        yield return "To read all settings of a job, and to see what has left:";
         yield return $"  fedactors study show {target} --job NAME";
         yield return $"  fedactors releases list --config {review.Node.File} --study {review.Plan.Name}";
     }

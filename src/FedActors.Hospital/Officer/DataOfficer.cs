@@ -1,14 +1,17 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Runtime.CompilerServices;
+using FedActors.Analyses;
 using FedActors.Core.Faults;
-using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using IdentityFolder = FedActors.Runtime.Membership.IdentityFolder;
 
 namespace FedActors.Hospital.Officer;
@@ -20,21 +23,17 @@ namespace FedActors.Hospital.Officer;
 public sealed class DataOfficer
 {
     // A console makes a new officer for each request. Each job is still read only once.
-    private static readonly StudyReader Reader = new(FederationJob.Parse, HospitalTrainers.Kind.Analyses);
+    private static readonly ConditionalWeakTable<AnalysisCatalog, StudyReader> Readers = [];
 
-    private readonly NodePlan _node;
+    private readonly HospitalNode _node;
     private readonly string _officer;
     private readonly TimeProvider _clock;
     private readonly StudyBookFile _book;
     private readonly SnapshotStore _snapshots;
 
     /// <param name="officer">The name that the decisions carry.</param>
-    /// <exception cref="FaultException">The node is a hub.</exception>
-    public DataOfficer(NodePlan node, string officer, TimeProvider clock)
+    public DataOfficer(HospitalNode node, string officer, TimeProvider clock)
     {
-        if (node.Hospital is null)
-            throw new FaultException(new Fault(HospitalFaults.SettingOfAnotherRole, "Only a hospital approves studies.",
-                node.File, "Give the node file of a hospital."));
         _node = node;
         _officer = officer;
         _clock = clock;
@@ -52,6 +51,8 @@ public sealed class DataOfficer
 
     /// <summary>Receives one sentence for each deletion.</summary>
     public Action<string> Log { get; init; } = _ => { };
+
+    private StudyReader Reader => Readers.GetValue(_node.Analyses, analyses => new StudyReader(analyses.Create));
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 
@@ -157,7 +158,7 @@ public sealed class DataOfficer
     public Population RecordPopulation(string reason)
     {
         var population = new Population(Scope: "", Ledger: default);
-        if (_node.Hospital!.Privacy is { Ledger: var path })
+        if (_node.Settings.Privacy is { Ledger: var path })
         {
             var reading = LedgerReading.Of(path);
             population = Population.Identify(reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path)));
@@ -261,10 +262,18 @@ public sealed class DataOfficer
                 Warnings = string.Join(' ', candidate.Warnings),
                 OptOuts = candidate.OptOuts.Hash,
                 Keys = keys,
+                UnknownJobs = ListUnshownJobs(study),
             };
         });
         DeleteUnusedSnapshots();
         return Review(name) with { Candidate = candidate };
+    }
+
+    // A renewal shows no job. So a job that an earlier approval could not show still counts as not planned.
+    private ImmutableArray<string> ListUnshownJobs(StudyEntry study)
+    {
+        var unknown = Reader.ReadPlanned(study.Signed).Unknown.Select(job => job.Name);
+        return [.. unknown.Union(study.Approval?.UnknownJobs ?? [])];
     }
 
     private SnapshotStore.Draft Write(Snapshot snapshot)

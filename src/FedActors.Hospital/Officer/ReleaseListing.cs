@@ -1,6 +1,4 @@
 using System.Globalization;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
@@ -17,7 +15,7 @@ namespace FedActors.Hospital.Officer;
 public sealed class ReleaseListing(string? study, string? job)
 {
     private const int MostNamed = 12;
-    private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,sum,noise,"
+    private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,noise,"
         + "bytes,partners,epsilon,delta,note,link";
 
     private readonly List<LinkedLine<ReleaseEntry>> _entries = [];
@@ -77,7 +75,6 @@ public sealed class ReleaseListing(string? study, string? job)
             line.Entry.Snapshot,
             line.Entry.Columns,
             line.Entry.Step,
-            Sum = NameSum(line.Entry),
             line.Entry.Noise,
             line.Entry.Bytes,
             line.Entry.Partners,
@@ -98,7 +95,7 @@ public sealed class ReleaseListing(string? study, string? job)
             [
                 line.Number, line.Time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture), EnumText.Of(entry.Kind),
                 entry.Person, entry.Study, entry.Job, entry.Round, entry.Attempt, entry.Snapshot,
-                string.Join(", ", entry.Columns), entry.Step, NameSum(entry), entry.Noise, entry.Bytes,
+                string.Join(", ", entry.Columns), entry.Step, entry.Noise, entry.Bytes,
                 string.Join(", ", entry.Partners), entry.Epsilon, entry.Delta, entry.Note, line.Link,
             ];
             file.Write($"{string.Join(',', cells.Select(WriteCell))}\n");
@@ -159,13 +156,6 @@ public sealed class ReleaseListing(string? study, string? job)
             total = _jobs[fullName] = new JobTotal(line);
         total.Add(line);
     }
-
-    private static string? NameSum(ReleaseEntry entry) => entry.Secure switch
-    {
-        true => "secure",
-        false => "plain",
-        null => null,
-    };
 
     private static string WriteCell(object? value)
     {
@@ -243,12 +233,8 @@ public sealed class ReleaseListing(string? study, string? job)
                 yield return new("signed", signature);
         }
 
-        private static string DescribeProtection(ReleaseEntry entry)
-        {
-            var sums = entry.Secure == true ? "secure sums" : "plain sums, which the hub can read";
-            return entry.Epsilon is { } epsilon
-                ? $"{sums}, with noise: epsilon {NumberText.Of(epsilon)} for the whole job"
-                : $"{sums}, without noise";
-        }
+        private static string DescribeProtection(ReleaseEntry entry) => entry.Epsilon is { } epsilon
+            ? $"secure sums, with noise: epsilon {NumberText.Of(epsilon)} for the whole job"
+            : "secure sums, without noise";
     }
 }

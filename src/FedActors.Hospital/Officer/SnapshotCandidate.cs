@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
@@ -29,7 +30,7 @@ public sealed record SnapshotCandidate(
 
     /// <summary>Runs the dataset's query. Writes nothing.</summary>
     /// <exception cref="FaultException">The dataset gives no snapshot for this study.</exception>
-    internal static SnapshotCandidate Take(NodePlan node, StudyBook book, StudyEntry study, SnapshotStore store)
+    internal static SnapshotCandidate Take(HospitalNode node, StudyBook book, StudyEntry study, SnapshotStore store)
     {
         var plan = study.Plan;
         var dataset = FindDataset(node, plan.Dataset);
@@ -63,7 +64,7 @@ public sealed record SnapshotCandidate(
     }
 
     // An opt-out that matches one patient exactly can still miss other rows of the same patient.
-    private static void RequireSameSpelling(OptOutList optOuts, DatasetRows kept, NodePlan node)
+    private static void RequireSameSpelling(OptOutList optOuts, DatasetRows kept, HospitalNode node)
     {
         if (optOuts.Ids.Count == 0)
             return;
@@ -76,7 +77,7 @@ public sealed record SnapshotCandidate(
         throw new FaultException(new Fault(DataFaults.OptOutsUnusable,
             "An opt-out differs from a patient's id only in leading zeros, case, spaces or punctuation. The snapshot "
                 + $"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}.",
-            $"{node.Hospital!.OptedOut}, line {lines[0].Index + 1}",
+            $"{node.Settings.OptedOut}, line {lines[0].Index + 1}",
             "Write these ids exactly as in the column patient, in each spelling that occurs there. If they belong to "
                 + "other patients, give those clearly different ids in the query."));
     }
@@ -90,9 +91,9 @@ public sealed record SnapshotCandidate(
 
     private static int CountIds(DatasetRows rows) => rows.Table.Find(PatientSource.PatientColumn)?.Words.Length ?? 0;
 
-    private static DatasetPlan FindDataset(NodePlan node, string name)
+    private static DatasetPlan FindDataset(HospitalNode node, string name)
     {
-        var datasets = node.Hospital!.Datasets;
+        var datasets = node.Settings.Datasets;
         return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(
             JobFaults.DatasetUnavailable, $"This hospital has no dataset '{PeerText.Safe(name)}'.",
             $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));

@@ -1,30 +1,30 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Analyses.Training;
-using FedActors.Core.Dictionaries;
+using System.Text.Json;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Faults;
-using FedActors.Data.Queries;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Officer;
 
-/// <summary>What a hospital finds out about a study from the signed text and its own files.
+/// <summary>What a hospital finds out about a study from the signed study and its own files.
 /// It trusts no word of the hub.
 /// </summary>
 public sealed record StudyReview(
-    NodePlan Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
+    HospitalNode Node, StudyReader Reader, StudyBook Book, StudyEntry Study, DateTimeOffset Now)
 {
     /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
     public SnapshotCandidate? Candidate { get; init; }
@@ -59,10 +59,14 @@ public sealed record StudyReview(
         _ => "none",
     };
 
-    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Study.Signed);
+    /// <summary>The planned jobs that this node knows.</summary>
+    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Study.Signed).Known;
+
+    /// <summary>The planned jobs with an analysis or a setting that this node does not know.</summary>
+    public ImmutableArray<UnknownJob> Unknown => Reader.ReadPlanned(Study.Signed).Unknown;
 
     /// <summary>The jobs that have arrived, and that the study has not planned.</summary>
-    public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !Reader.IsPlanned(Study.Signed, Read(job)));
+    public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !IsPlanned(Read(job)));
 
     /// <summary>The jobs that wait for the officer.</summary>
     public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
@@ -83,13 +87,17 @@ public sealed record StudyReview(
             + $"--config {Node.File}'.";
     }
 
+    /// <summary>Whether the study has planned exactly this job, and its approval page could show it.</summary>
+    public bool IsPlanned(StudyJob job) => Reader.ReadPlanned(Study.Signed).Contains(job)
+        && Study.Approval?.UnknownJobs.Contains(job.Job.ShortName) != true;
+
     public bool IsWaiting(JobEntry job)
     {
         if (Verdict != Verdict.Approved || job.IsInBackup)
             return false;
         if (Study.NeedsNewApproval(job))
             return job.Begun is null || job.Begun.Snapshot == Study.Approval!.Snapshot;
-        return new Amendment(Reader, Study, job).NeedsDecision && !Reader.IsPlanned(Study.Signed, Read(job));
+        return new Amendment(Reader, Study, job).NeedsDecision && !IsPlanned(Read(job));
     }
 
     /// <summary>Changes with each decision and each warning.
@@ -102,22 +110,31 @@ public sealed record StudyReview(
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
     }
 
-    public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Text, job.Name);
+    public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Job, job.Name);
 
-    /// <summary>The signed text of a job. A job that has arrived wins over a planned job of the same name.</summary>
+    /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
     /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
+    public CompiledJob FindJob(string job) => Book.FindJob($"{Plan.Name}.{job}")?.Signed.Job
+        ?? Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
+        ?? throw new FaultException(new Fault(
+            JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
+
+    /// <summary>All terms and settings of a job, as indented JSON.</summary>
+    /// <inheritdoc cref="FindJob" path="/exception"/>
     public string FindText(string job)
     {
-        var name = $"{Plan.Name}.{job}";
-        return Book.FindJob(name)?.Signed.Text
-            ?? Plan.Jobs.Where((_, index) => Planned[index].Plan.Name == name).FirstOrDefault()
-            ?? throw new FaultException(new Fault(
-                JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
+        var signed = FindJob(job);
+        var parts = new Dictionary<string, object>
+        {
+            ["terms"] = signed.Terms,
+            ["settings"] = JsonElement.Parse(signed.Settings),
+        };
+        return JsonSerializer.Serialize(parts, StudyJson.Options);
     }
 
     /// <summary>The policy as it is now; null if the hospital has none.</summary>
     /// <exception cref="FaultException">The policy file has faults.</exception>
-    public HospitalPolicy? ReadPolicy() => Node.Hospital!.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
+    public HospitalPolicy? ReadPolicy() => Node.Settings.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
 
     /// <summary>What all jobs with noise have spent at this hospital; null if there is no readable ledger.</summary>
     public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
@@ -126,6 +143,7 @@ public sealed record StudyReview(
     public IEnumerable<string> ListWarnings()
     {
         var warnings = WarnOfRows().ToList();
+        warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
@@ -141,7 +159,7 @@ public sealed record StudyReview(
             var policy = ReadPolicy();
             foreach (var job in Planned.Concat(Waiting.Select(Read)))
             {
-                var name = job.Plan.ShortName;
+                var name = job.Job.ShortName;
                 warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
             if (Plan.Budget is { } budget && policy is not null)
@@ -154,11 +172,15 @@ public sealed record StudyReview(
         return warnings;
     }
 
+    private static string DescribeUnknown(UnknownJob job) =>
+        $"The node will decline the planned job {job.Name}, because it cannot read it. {job.Why.Code}: {job.Why.What} "
+        + "An approval covers only the other jobs. If a later version can read the job, it counts as not planned.";
+
     private IEnumerable<string> WarnOfRows()
     {
         var unrefused = Amendments.Where(job => job.Decision is not { IsApproved: false }).Select(Read);
-        var names = Planned.Concat(unrefused).Where(job => job.Plan.TrainsWithoutNoise)
-            .Select(job => job.Plan.ShortName).Distinct().ToList();
+        var names = Planned.Concat(unrefused).Where(job => job.Limits.CanHoldRows)
+            .Select(job => job.Job.ShortName).Distinct().ToList();
         if (names.Count > 0)
             yield return $"{Disclosure.RowsWarning} It is trained by gradient steps without noise, so its readers "
                 + $"may recover every row. This applies to job {string.Join(", job ", names)}. If you ever set "
@@ -219,39 +241,35 @@ public sealed record StudyReview(
     }
 
     private PrivacyLedger? ReadLedger() =>
-        Node.Hospital!.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
+        Node.Settings.Privacy is { } files ? LedgerReading.Of(files.Ledger).Ledger : null;
 
     private IEnumerable<string> FindObjections(StudyJob job, HospitalPolicy? policy)
     {
-        var plan = job.Plan;
-        if (Node.Hospital!.SecureSumsOnly && !plan.SecureAggregation.Enabled)
-            yield return "It asks for plain sums, and node.hospital.secure-sums-only is on.";
-        if (FindMisfit(plan) is { } misfit)
+        if (FindMisfit(job.Run) is { } misfit)
             yield return $"{misfit}";
-        if (PolicyRules.CheckSize(policy?.Updates ?? Node.Hospital.Limits, job.Limits).Refusal is { } tooLarge)
+        if (PolicyRules.CheckSize(policy?.Updates ?? Node.Settings.Limits, job.Limits).Refusal is { } tooLarge)
             yield return $"{tooLarge}";
-        if (policy is null && PolicyRules.CheckTraining(Node.Hospital.Limits, plan).Refusal is { } needsNoise)
+        if (policy is null && PolicyRules.CheckRows(Node.Settings.Limits, job.Limits).Refusal is { } needsNoise)
             yield return $"{needsNoise}";
-        if (policy is null && (job.HasNoise || Node.Hospital.WithoutNoise == WithoutNoise.Refuse))
+        if (policy is null && (job.HasNoise || Node.Settings.WithoutNoise == WithoutNoise.Refuse))
             yield return "This hospital has no policy file that allows it.";
         if (policy is null)
             yield break;
-        var terms = job.HasNoise ? JobPrivacy.Terms(plan) : null;
-        foreach (var rule in PolicyRules.Check(policy, plan, terms, Plan.Hospitals.Length))
+        foreach (var rule in PolicyRules.Check(policy, job.Run, Plan.Hospitals.Length))
         {
             // The job's first sum counts the patients. Only then can these rules be checked.
-            var needsCount = plan.Patients == 0 && rule.Rule is "minimum-patients" or "maximum-l2-per-patient";
+            var needsCount = job.Job.Patients == 0 && rule.Rule is "minimum-patients" or "maximum-l2-per-patient";
             if (rule.Refusal is not null && !needsCount)
                 yield return $"{rule.Refusal}";
         }
     }
 
-    private Fault? FindMisfit(JobPlan plan)
+    private Fault? FindMisfit(AnalysisRun run)
     {
         try
         {
             if (Candidate is not null)
-                JobColumns.Admit(plan, Candidate.Snapshot.Dictionary);
+                JobColumns.Admit(run, Candidate.Snapshot.Dictionary);
             return null;
         }
         catch (FaultException e)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -71,8 +72,7 @@ public static class PolicyFile
             Checked(reader, "maximum-sampling-rate", PrivacyRange.SamplingRate),
             reader.Integer("maximum-rounds", 1, 100_000_000),
             (int)reader.Integer("minimum-survivors", 1, 100_000),
-            (int)reader.Integer("assumed-colluders", 0, 100_000),
-            reader.Switch("secure-aggregation-required"))
+            (int)reader.Integer("assumed-colluders", 0, 100_000))
         {
             Updates = ReadUpdates(reader),
             AllowedStarts = Hashes(reader, "allowed-starts", "Write the SHA-256 of the weights: 64 hex digits."),
@@ -81,7 +81,15 @@ public static class PolicyFile
         };
     }
 
-    private static UpdateLimits ReadUpdates(HoconReader reader) => new(
+    private static UpdateLimits ReadUpdates(HoconReader reader) => new(ReadTraining(reader))
+    {
+        AllowsTrainingWithoutNoise = AllowsTrainingWithoutNoise(reader),
+        MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
+        MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
+        PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
+    };
+
+    private static TrainingLimits ReadTraining(HoconReader reader) => new(
         Listed<Algorithm>(reader, "algorithms", _ => true),
         reader.Number("minimum-range", 1e-6, 1e6),
         reader.Number("minimum-range-per-path", 0, 1e6),
@@ -91,13 +99,7 @@ public static class PolicyFile
         reader.Number("maximum-proximal-mu", 0, 1e9),
         reader.Integer("minimum-batch-size", 1, 1_000_000),
         reader.Integer("maximum-weights", 1, 1_000_000_000),
-        reader.Integer("minimum-weight-cap", 1, 16_777_216))
-    {
-        AllowsTrainingWithoutNoise = AllowsTrainingWithoutNoise(reader),
-        MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
-        MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
-        PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
-    };
+        reader.Integer("minimum-weight-cap", 1, 16_777_216));
 
     private static ImmutableArray<T> Listed<T>(HoconReader reader, string key, Func<T, bool> isAllowed)
         where T : struct, Enum
@@ -108,10 +110,8 @@ public static class PolicyFile
             if (names.TryGetValue(name, out var value))
                 values.Add(value);
             else
-                reader.Report(
-                    InputFaults.UnknownName,
-                        $"'{name}' is not an accepted value.", key,
-                            $"Accepted values: {string.Join(", ", names.Keys)}.");
+                reader.Report(InputFaults.UnknownName, $"'{name}' is not an accepted value.", key,
+                    $"Accepted values: {string.Join(", ", names.Keys)}.");
         return [.. values.Distinct().Order()];
     }
 

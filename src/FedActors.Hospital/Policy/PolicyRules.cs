@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using FedActors.Hospital.Agent;
+using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;

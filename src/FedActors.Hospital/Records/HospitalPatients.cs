@@ -1,7 +1,8 @@
 using System.Text.Json;
-using FedActors.Core.Faults;
 using FedActors.Data;
+using FedActors.Data.Programs;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Storage;
@@ -32,28 +33,28 @@ public sealed class HospitalPatients
     /// <param name="log">Receives log messages about the hospital's own programs.</param>
     /// <exception cref="FaultException">The holdout key or a program has a fault.</exception>
     public static HospitalPatients Load(
-        NodePlan plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
+        HospitalNode plan, TrainerFactory open, bool isOnScreen = false, Action<string>? log = null)
     {
         var key = KeyOf(plan, out var isNew);
         var programs =
-            new HospitalPrograms(plan.Hospital!.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
+            new HospitalPrograms(plan.Settings.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
             {
-                ReadAgain = () => NodeFile.Read(plan.File).Hospital?.Trainers ?? [],
-                ProgramsAtOnce = plan.Hospital.ProgramsAtOnce,
+                ReadAgain = () => HospitalNode.Read(plan.File).Settings.Trainers,
+                ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
                 ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
             };
-        var datasets = plan.Hospital.Datasets
+        var datasets = plan.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });
         return new HospitalPatients(open([.. datasets], programs, key, LocateSnapshots(plan)), key, isNew);
     }
 
-    public static SnapshotFolder LocateSnapshots(NodePlan plan) =>
+    public static SnapshotFolder LocateSnapshots(HospitalNode plan) =>
         new(Path.Combine(plan.Data, "snapshots"), FolderFlush.Of);
 
     /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
     /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last
     /// start.</exception>
-    public static byte[] ReadKey(NodePlan plan)
+    public static byte[] ReadKey(HospitalNode plan)
     {
         var key = KeyOf(plan, out var isNew);
         if (isNew)
@@ -62,7 +63,7 @@ public sealed class HospitalPatients
     }
 
     /// <summary>Lets the node's next start accept another holdout key.</summary>
-    public static void ForgetKey(NodePlan plan) => File.Delete(Path.Combine(plan.Data, MemoryName));
+    public static void ForgetKey(HospitalNode plan) => File.Delete(Path.Combine(plan.Data, MemoryName));
 
     /// <summary>Saves the number of patients and the key's fingerprint for the next start.</summary>
     /// <param name="folder">The node's data folder, which this process holds.</param>
@@ -99,9 +100,9 @@ public sealed class HospitalPatients
     // With another key, the hospital would train on patients that earlier models were tested on. So the node only draws
     // a key at its first start, and only without a ledger. 'fedactors privacy create' makes the key that belongs to a
     // ledger.
-    private static byte[] KeyOf(NodePlan plan, out bool isNew)
+    private static byte[] KeyOf(HospitalNode plan, out bool isNew)
     {
-        var (ledger, memory) = (plan.Hospital!.Privacy?.Ledger, MemoryOf(plan.Data));
+        var (ledger, memory) = (plan.Settings.Privacy?.Ledger, MemoryOf(plan.Data));
         var file = ledger is null ? Path.Combine(plan.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
         var forget = memory?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
         isNew = false;

@@ -47,7 +47,7 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
 
     /// <summary>Reads from the beginning and checks the hash and position of every record.</summary>
     /// <param name="until">Stops after this record.</param>
-    internal static LedgerReading Of(Stream stream, long until = long.MaxValue)
+    public static LedgerReading Of(Stream stream, long until = long.MaxValue)
     {
         stream.Position = 0;
         var buffer = new byte[BufferBytes];

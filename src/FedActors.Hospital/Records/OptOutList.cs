@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
@@ -22,9 +22,9 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
             : Digest.Of(Encoding.UTF8.GetBytes(string.Join('\n', Ids.Order(StringComparer.Ordinal))));
 
     /// <exception cref="FaultException">FA-8115: the file cannot be read.</exception>
-    public static OptOutList Read(NodePlan node)
+    public static OptOutList Read(HospitalNode node)
     {
-        var file = node.Hospital!.OptedOut;
+        var file = node.Settings.OptedOut;
         try
         {
             var lines = file is null ? [] : File.ReadLines(file);
@@ -39,7 +39,7 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
     }
 
     /// <summary>Says that an approval's snapshot may hold a patient of today's list; null if it cannot.</summary>
-    public static Fault? FindChange(NodePlan node, StudyEvent.StudyApproved approval)
+    public static Fault? FindChange(HospitalNode node, StudyEvent.StudyApproved approval)
     {
         try
         {

@@ -71,7 +71,7 @@ public sealed class ReleaseFile : IReleaseRecord
     /// <summary>Checks the record, and copies it into another folder. Writers go on meanwhile.</summary>
     /// <inheritdoc cref="Verify" path="/exception"/>
     /// <exception cref="IOException">The copy cannot be written.</exception>
-    internal void CopyTo(ReleaseFile copy) => _file.CopyTo(copy._file, Verify(_ => { }));
+    public void CopyTo(ReleaseFile copy) => _file.CopyTo(copy._file, Verify(_ => { }));
 
     private FileHead Use(string verb, Func<FileHead> use)
     {

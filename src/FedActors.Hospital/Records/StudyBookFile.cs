@@ -1,5 +1,5 @@
 using System.Text.Json;
-using FedActors.Core.Faults;
+using System.Text.Json.Serialization.Metadata;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
@@ -16,7 +16,11 @@ namespace FedActors.Hospital.Records;
 /// <summary>The <see cref="StudyBook"/> in a hospital's data folder.</summary>
 public sealed class StudyBookFile : IStoredBook
 {
-    private static readonly JsonSerializerOptions Json = new(StudyJson.Options) { WriteIndented = false };
+    private static readonly JsonSerializerOptions Json = new(StudyJson.Options)
+    {
+        WriteIndented = false,
+        TypeInfoResolver = StudyJson.Options.TypeInfoResolver!.WithAddedModifier(NameEvents),
+    };
 
     private readonly string _data;
     private readonly string _folder;
@@ -93,7 +97,7 @@ public sealed class StudyBookFile : IStoredBook
     /// <summary>Copies the book as it is now into an empty one. Writers go on meanwhile.</summary>
     /// <exception cref="FaultException">FA-8111: the book is damaged.</exception>
     /// <exception cref="IOException">The copy cannot be written.</exception>
-    internal void CopyTo(StudyBookFile copy)
+    public void CopyTo(StudyBookFile copy)
     {
         lock (_reading)
         {
@@ -152,4 +156,13 @@ public sealed class StudyBookFile : IStoredBook
 
     private Fault Describe(string what, string fix) => new(HospitalFaults.StudyBookUnusable,
         $"The book of studies cannot be read, so nothing leaves this hospital. {what}", _file.LinesPath, fix);
+
+    private static void NameEvents(JsonTypeInfo type)
+    {
+        if (type.Type != typeof(StudyEvent))
+            return;
+        type.PolymorphismOptions = new JsonPolymorphismOptions { TypeDiscriminatorPropertyName = "event" };
+        foreach (var kind in typeof(StudyEvent).GetNestedTypes())
+            type.PolymorphismOptions.DerivedTypes.Add(new JsonDerivedType(kind, EnumText.Of(kind.Name)));
+    }
 }

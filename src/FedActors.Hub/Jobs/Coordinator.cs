@@ -24,8 +24,7 @@ public sealed class Coordinator : JournalingActor
 
     public override string PersistenceId { get; }
 
-    public static Props Props(HubServices hub, string id = "coordinator") =>
-        Akka.Actor.Props.Create<Coordinator>(hub, id);
+    public static Props Props(HubServices hub, string id) => Akka.Actor.Props.Create<Coordinator>(hub, id);
 
     protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
 

@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using FedActors.Core.Faults;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;

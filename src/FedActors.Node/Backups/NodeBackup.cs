@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
@@ -17,7 +16,7 @@ namespace FedActors.Node.Backups;
 public static class NodeBackup
 {
     /// <summary>The parts of a hospital's data folder that need no lock: each file is replaced as a whole.</summary>
-    private static readonly string[] PlainParts = ["results", "own", "holdout-key", "patients.json"];
+    private static readonly string[] PlainParts = ["results", "holdout-key", "patients.json"];
 
     // Beside the keys that end with "-file".
     private static readonly string[] KeysOfFiles = ["policy", "dictionary", "root-certificate", "certificate", "key"];

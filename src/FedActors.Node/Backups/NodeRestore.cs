@@ -1,5 +1,4 @@
 using System.Data.Common;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
@@ -27,7 +26,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     // Everything in a data folder that belongs to one history.
     private static readonly string[] State =
     [
-        "studies", "releases.jsonl", "releases.head", "results", "own", "spool", "holdout-key", "patients.json",
+        "studies", "releases.jsonl", "releases.head", "results", "spool", "holdout-key", "patients.json",
         Database, $"{Database}-wal", $"{Database}-shm",
     ];
 

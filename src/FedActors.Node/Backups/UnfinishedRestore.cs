@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Storage;

@@ -1,12 +1,11 @@
-using System.Collections.Immutable;
-using System.Net;
-using FedActors.Data;
-using FedActors.Hospital.Policy;
+using FedActors.Analyses;
+using FedActors.Hospital.Setup;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Logs;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Node.Configuration;
 
@@ -27,6 +26,14 @@ public sealed record NodePlan(
 
     /// <summary>Gets a message when a person is needed; null if nobody is told. The address may be a secret.</summary>
     public Uri? Webhook { get; init; }
+
+    /// <summary>The analyses that the node knows. No file sets them: they belong to the program.</summary>
+    public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;
+
+    /// <summary>The same node for the code of a hospital.</summary>
+    /// <exception cref="FaultException">The node is a hub.</exception>
+    public HospitalNode AsHospital() =>
+        new(File, Data, Identity, Hospital ?? throw HospitalNode.RefuseHub(File)) { Analyses = Analyses };
 
     /// <summary>Opens the node's identity, and checks that the node can run with it.</summary>
     /// <exception cref="FaultException">It cannot.</exception>
@@ -91,53 +98,3 @@ public sealed record HubPlan(
     /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>
     public string ListenBeside(HostPort address) => Listen.Length > 0 ? Listen : address.Host;
 }
-
-/// <param name="Listen">A loopback address, because the endpoint has no login.</param>
-/// <param name="Port">Null for one above the hospitals' port, which only a hub has.</param>
-public sealed record ManagementPlan(IPAddress Listen, int? Port);
-
-/// <summary>How a hospital reaches its hub.</summary>
-public enum Attachment
-{
-    /// <summary>The hospital connects to the hub. It accepts no connections.</summary>
-    Outbound = 1,
-
-    /// <summary>The hospital is a member of the hub's cluster.</summary>
-    Member = 2,
-}
-
-/// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for those in the members file.</param>
-/// <param name="Proxy">The proxy between the hospital and the hub.</param>
-/// <param name="SecureSumsOnly">Whether updates leave the hospital only in secure sums.</param>
-/// <param name="WithoutNoise">The rule for jobs without noise, if the hospital has no policy.</param>
-/// <param name="Datasets">The queries that present the patients, with their dictionaries.</param>
-/// <param name="Privacy">The privacy policy and ledger. Null if the hospital declines all jobs with noise.</param>
-/// <param name="Cluster">The hub's cluster if the hospital is a member of it; else null.</param>
-public sealed record HospitalPlan(
-    ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, bool SecureSumsOnly, WithoutNoise WithoutNoise,
-    ImmutableArray<DatasetPlan> Datasets, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
-{
-    /// <summary>The addresses to try: those in the node file, else those that the office has published.</summary>
-    public ImmutableArray<HostPort> ChooseHubs(ImmutableArray<HostPort> published) => Hubs.IsEmpty ? published : Hubs;
-
-    /// <summary>The limits on jobs, if the hospital has no policy.</summary>
-    public UpdateLimits Limits { get; init; } = PolicyFile.DefaultUpdates;
-
-    /// <summary>The hospital's own training programs.</summary>
-    public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
-
-    /// <summary>The file with the ids of patients who have opted out; null if there is none.</summary>
-    public string? OptedOut { get; init; }
-
-    /// <summary>How many jobs may compute with a training program at the same time. At least 1.</summary>
-    public int ProgramsAtOnce { get; init; } = 1;
-
-    /// <summary>The management endpoint; null if it is off.</summary>
-    public ManagementPlan? Management { get; init; }
-
-    public ConsolePlan Console { get; init; } = new(Port: null, TimeSpan.Zero, Intranet: null);
-}
-
-/// <param name="Policy">The data officer's file.</param>
-/// <param name="Ledger">The record of the privacy budget that the patients' jobs have spent.</param>
-public sealed record PrivacyFiles(string Policy, string Ledger);

@@ -10,39 +10,15 @@ public static class NodeFaults
     /// <remedy>Check the path. The folder <c>hocon/</c> contains example files.</remedy>
     public static readonly FaultNumber ConfigOfNoKind = new(1060, ExitCode.BadInput);
 
-    /// <summary>The node file lists exactly two nodes that may lead the hub, or lists none although <c>self</c> has an
-    /// address. With two nodes, the hub stops when either of them fails, because the other one has no majority. Two
-    /// nodes therefore stop more often than one.</summary>
-    /// <remedy>List one node, or three or more. If the hub has one node and no other node joins it, remove the
-    /// <c>cluster</c> section.</remedy>
-    public static readonly FaultNumber HubOfTwoNodes = new(1081, ExitCode.BadInput);
-
     /// <summary>The hub has several nodes, but its journal is set to be a file on one of them.</summary>
     /// <remedy>Configure the same PostgreSQL database on all nodes of the hub.</remedy>
     public static readonly FaultNumber HubNeedsServer = new(1082, ExitCode.BadInput);
-
-    /// <summary><c>self</c> is missing, or its address is not in the list <c>nodes</c>.</summary>
-    /// <remedy>Set <c>self</c> to this node's address, written as in <c>nodes</c>.</remedy>
-    public static readonly FaultNumber NodeNotOfHub = new(1083, ExitCode.BadInput);
 
     /// <summary>The node file uses one port for two purposes. A hub needs separate ports for hospitals, for operators
     /// and for its other nodes. By default, the operators' port is the hospitals' port plus 1.</summary>
     /// <remedy>Write another port at the key that the message names. The files in <c>hocon/</c> use 7071 to
     /// 7074.</remedy>
     public static readonly FaultNumber PortTakenTwice = new(1084, ExitCode.BadInput);
-
-    /// <summary>A hospital's file names a privacy policy without a ledger, or a ledger without a policy. The node needs
-    /// both: the policy sets the limits, and the ledger counts what is spent.</summary>
-    /// <remedy>Name both files, or neither. Without them, the hospital declines every job with noise.</remedy>
-    public static readonly FaultNumber PolicyWithoutLedger = new(1087, ExitCode.BadInput);
-
-    /// <summary>The node file named on the command line does not exist.</summary>
-    /// <remedy>Check the path. <c>hocon/coordinator.conf</c> and <c>hocon/hospital.conf</c> are example files.</remedy>
-    public static readonly FaultNumber NodeFileMissing = new(7010, ExitCode.BadInput);
-
-    /// <summary>The node file is not valid HOCON, or the current user may not read it.</summary>
-    /// <remedy>Check the line that the message names. Inside a list, put each section on its own lines.</remedy>
-    public static readonly FaultNumber NodeFileUnreadable = new(7011, ExitCode.BadInput);
 
     /// <summary>The node cannot listen on its port. Another program uses the port, or the address does not belong to
     /// this machine.</summary>
@@ -59,11 +35,6 @@ public static class NodeFaults
     /// environment variable <c>FEDACTORS_NODE</c>.</remedy>
     public static readonly FaultNumber EndpointUnreachable = new(7090, ExitCode.CannotConnect);
 
-    /// <summary>The node file makes the management endpoint available to other machines. The endpoint has no login, so
-    /// any caller could control the hub. The node does not start.</summary>
-    /// <remedy>Write <c>127.0.0.1</c>. To connect from another machine, use <c>ssh -L</c>.</remedy>
-    public static readonly FaultNumber EndpointNotProtected = new(7091, ExitCode.BadInput);
-
     /// <summary>The node stopped by itself because it could not continue. A hub's node was removed by the other nodes
     /// or was replaced while it was suspended, or a member lost its hub. A hospital in the cluster also stops a minute
     /// after each start if the hub refuses it, for example because its certificate is revoked or belongs to another
@@ -72,12 +43,6 @@ public static class NodeFaults
     /// warnings above this one. At a hospital, run <c>fedactors doctor --config node.conf</c>, which calls the hub. The
     /// hub's log then gives the reason.</remedy>
     public static readonly FaultNumber NodeEnded = new(7103, ExitCode.Failed);
-
-    /// <summary>A node that cannot lead the hub needs its own address in <c>self</c>: a hospital that is a member, or
-    /// an aggregator. The address is missing, or it belongs to a node that can lead.</summary>
-    /// <remedy>Set <c>self</c> to the <c>host:port</c> at which other nodes reach this node. List only nodes that may
-    /// lead in <c>nodes</c>.</remedy>
-    public static readonly FaultNumber NodeOfItsOwn = new(7160, ExitCode.BadInput);
 
     /// <summary><c>doctor</c> found that the node file has changed since the node started. The node reads only
     /// <c>datasets</c>, <c>opted-out</c>, its policy and its members file again.</summary>

@@ -1,6 +1,4 @@
-using FedActors.Core.Faults;
 using FedActors.Hospital.Officer;
-using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Roles;
 using Microsoft.Extensions.Hosting;
@@ -13,13 +11,13 @@ namespace FedActors.Hosting;
 /// node's start and stop, every hour, and when the hub confirms a new date.
 /// </summary>
 internal sealed class SnapshotSweep(
-    NodePlan plan, HospitalRole hospital, TimeProvider clock, ILogger<SnapshotSweep> log)
+    HospitalRole hospital, TimeProvider clock, ILogger<SnapshotSweep> log)
     : IHostedService, IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromHours(1);
 
     private readonly DataOfficer _node =
-        new(plan, officer: "", clock) { Log = text => log.LogInformation("{Deletion}", text) };
+        new(hospital.Started, officer: "", clock) { Log = text => log.LogInformation("{Deletion}", text) };
 
     private readonly Lock _sweeping = new();
     private readonly HashSet<string> _warnedOf = [];

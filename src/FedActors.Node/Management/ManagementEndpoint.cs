@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
+using FedActors.Hub.Rounds;
 using FedActors.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Roles;
-using FedActors.Runtime.Actors;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Microsoft.AspNetCore.Builder;

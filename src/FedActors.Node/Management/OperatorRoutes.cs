@@ -5,6 +5,7 @@ using FedActors.Hub.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
@@ -68,7 +69,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         if (request is null)
             return TypedResults.BadRequest();
         var cancel = context.RequestAborted;
-        var replies = command.RunAsync(ForCaller(context), request, cancel).GetAsyncEnumerator(cancel);
+        var replies = HubCommands.RunAsync(ForCaller(context), request, cancel).GetAsyncEnumerator(cancel);
         context.Response.RegisterForDisposeAsync(replies);
         // Every command has a first reply. Until then, a refusal can still set the status.
         await replies.MoveNextAsync();
@@ -104,7 +105,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         var model = await CommandGuard.RunAsync(
             asked, action, () => JobResults.ExportModelAsync(asked, job, cancel));
         var header = model.WriteHeader();
-        var numbers = model.Weights.ParameterBytes();
+        var numbers = model.Weights.AsMemory();
         response.ContentType = "application/octet-stream";
         response.ContentLength = (long)header.Length + numbers.Length;
         await response.Body.WriteAsync(header, cancel);

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using Akka.Actor;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Storage;
 
@@ -14,12 +13,12 @@ internal static class DatabaseProbe
     {
         var storage = StorageTrouble.Of(system);
         // A new connection does not show whether a write would succeed.
-        if (storage.Now is { Number: not PeerFaults.DatabaseUnreachable } trouble)
+        if (storage.Now is { } trouble && trouble.Number != PeerFaults.DatabaseUnreachable)
             return trouble;
         try
         {
             await Task.Run(() => database?.Connect().Dispose(), cancel);
-            if (storage.Now is { Number: PeerFaults.DatabaseUnreachable })
+            if (storage.Now?.Number == PeerFaults.DatabaseUnreachable)
                 storage.EndWithRead();
             return null;
         }

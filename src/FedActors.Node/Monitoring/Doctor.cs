@@ -11,6 +11,7 @@ using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
@@ -18,24 +19,12 @@ using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Monitoring;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Monitoring;
-
-/// <summary>The result of one check.</summary>
-/// <param name="Check">The name of the check.</param>
-/// <param name="Code">The fault's number; empty if the check passed.</param>
-/// <param name="Fix">What to do; empty if there is nothing to do.</param>
-public sealed record Finding(string Check, Health Health, string What, string Code, string Fix);
-
-public enum Health
-{
-    Ok = 1,
-    Warn = 2,
-    Fail = 3,
-}
 
 /// <summary>
 /// Checks a node before its start or while it runs: its file, identity, clock, folder, disk, journal or database
@@ -65,7 +54,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             return _findings;
         using var identity = Check("identity", () => MemberIdentity.Open(plan.Identity), read =>
         {
-            if (read.FindFaults(plan, clock.GetUtcNow()) is [_, ..] faults)
+            if (plan.FindFaults(read, clock.GetUtcNow()) is [_, ..] faults)
                 throw new FaultException(faults);
             return $"'{read.Name}' in '{read.Members.List.Federation}', members file of version {read.Roster.Version} "
                 + $"with {read.Roster.Hospitals.Length} hospitals, fingerprint {read.Roster.Federation}";
@@ -317,19 +306,13 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     private async Task CheckHospitalAsync(
         NodePlan plan, HospitalPlan hospital, MemberIdentity? identity, bool isRunning)
     {
-        var patients = CheckDatasets(plan);
+        var patients = CheckDatasets(plan.AsHospital());
         var book = Check(
             "studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in book?.Studies ?? [])
-            CheckStudy(plan, study);
+            CheckStudy(plan.AsHospital(), study);
         foreach (var note in patients?.Notes ?? [])
             Add("note", note);
-        if (hospital.SecureSumsOnly)
-            Add("policy", "updates leave the hospital only in secure sums");
-        else
-            Add("policy", Health.Warn, "updates may leave the hospital unmasked, and the hub can read them",
-                FaultNumber.SecureSumsRequired,
-                "Set node.hospital.secure-sums-only = on, unless all hospitals agreed to plain sums.");
         if (hospital.Privacy is { } privacy)
             CheckPrivacy(privacy, patients, book, isRunning);
         else
@@ -348,13 +331,13 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             await CheckHubAsync(hub, hospital.Proxy, identity);
     }
 
-    private void CheckStudy(NodePlan plan, StudyEntry study)
+    private void CheckStudy(HospitalNode plan, StudyEntry study)
     {
         var check = $"study {study.Plan.Name}";
         var verdict = study.FindVerdict(clock.GetUtcNow());
-        if (verdict == Core.Studies.Verdict.Pending)
+        if (verdict == Protocol.Studies.Verdict.Pending)
             Add(check, "waits for the data officer");
-        if (verdict != Core.Studies.Verdict.Approved)
+        if (verdict != Protocol.Studies.Verdict.Approved)
             return;
         var approval = study.Approval!;
         if (File.Exists(Path.Combine(HospitalPatients.LocateSnapshots(plan).Path, $"{approval.Snapshot}.rows")))
@@ -366,7 +349,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             Add(check, Health.Warn, change.What, change.Number, change.Fix);
     }
 
-    private LoadedTrainer? CheckDatasets(NodePlan plan)
+    private LoadedTrainer? CheckDatasets(HospitalNode plan)
     {
         try
         {

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Hub.Cluster;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Monitoring;

@@ -6,7 +6,7 @@ internal interface INeeds
     /// <summary>Every <see cref="Need.Kind"/> that this node can have.</summary>
     IReadOnlyList<string> Kinds { get; }
 
-    /// <exception cref="Core.Faults.FaultException">The node cannot tell now.</exception>
+    /// <exception cref="Protocol.Faults.FaultException">The node cannot tell now.</exception>
     Task<IReadOnlyList<Need>> ListAsync(CancellationToken cancel);
 }
 

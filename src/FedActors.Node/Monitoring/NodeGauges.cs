@@ -1,11 +1,11 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using FedActors.Hub.Rounds;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Roles;
-using FedActors.Runtime.Actors;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;

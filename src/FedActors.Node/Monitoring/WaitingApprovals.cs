@@ -1,6 +1,6 @@
-using FedActors.Core.Studies;
 using FedActors.Hospital.Officer;
 using FedActors.Node.Configuration;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Monitoring;
 
@@ -10,7 +10,7 @@ internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INee
     private const string Study = "study-approval";
     private const string Job = "job-approval";
 
-    private readonly DataOfficer _officer = new(node, officer: "", clock);
+    private readonly DataOfficer _officer = new(node.AsHospital(), officer: "", clock);
 
     public IReadOnlyList<string> Kinds => [Study, Job];
 

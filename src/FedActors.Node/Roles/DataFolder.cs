@@ -1,6 +1,4 @@
-using FedActors.Core.Faults;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Records;
 using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;

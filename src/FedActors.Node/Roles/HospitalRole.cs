@@ -3,18 +3,17 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Data.Queries;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hub.Cluster;
+using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -36,7 +35,6 @@ internal sealed class HospitalRole : IRole
     private readonly HospitalPlan _hospital;
     private readonly MemberIdentity _identity;
     private readonly TimeProvider _clock;
-    private readonly AnalysisFactory _analyses;
     private readonly HospitalPatients _patients;
     private readonly HospitalPolicy? _firstPolicy;
     // The trainers share the actors' log, so that their lines stay in order.
@@ -52,14 +50,14 @@ internal sealed class HospitalRole : IRole
         IHostApplicationLifetime lifetime)
     {
         _plan = plan;
-        _hospital = plan.Hospital!;
+        Started = plan.AsHospital();
+        _hospital = Started.Settings;
         _identity = identity;
         _clock = clock;
         // The query can take minutes and writes nothing. So a node that must stop does not wait for it.
         var query = Task.Run(
-            () => HospitalPatients.Load(plan, trainers.Open, log: text => _log.Warning("{Text}", text)));
+            () => HospitalPatients.Load(Started, trainers.Open, log: text => _log.Warning("{Text}", text)));
         _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
-        _analyses = trainers.Analyses;
         if (_hospital.Privacy is { } files)
             _firstPolicy = PolicyFile.Read(files.Policy);
         folder.Claim();
@@ -67,6 +65,9 @@ internal sealed class HospitalRole : IRole
         Book = new StudyBookFile(plan.Data);
         ClockWatch = new ClockWatch(plan.Data, clock);
     }
+
+    /// <summary>The node file as it was at the start.</summary>
+    public HospitalNode Started { get; }
 
     public StateDatabase Database { get; }
 
@@ -89,7 +90,7 @@ internal sealed class HospitalRole : IRole
 
     public void Configure(AkkaConfigurationBuilder akka)
     {
-        akka.AddHocon(Database.PersistenceConfig(), HoconAddMode.Prepend);
+        akka.AddHocon(Database.PersistenceConfig().WithFallback(HospitalJournal.Config), HoconAddMode.Prepend);
         if (_hospital.Cluster is { } cluster)
             HubCluster.Join(akka, cluster, _identity, hospitalsAt: null, _clock);
     }
@@ -131,19 +132,20 @@ internal sealed class HospitalRole : IRole
     private IActorRef StartAgent(ActorSystem system, ModelCaches models)
     {
         var masking = new MaskingPolicy(WithoutNoise: _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise);
+        var spool = new FileSpool(Path.Combine(_plan.Data, "spool"), isFlushed: true);
         var security = new SiteSecurity(
-            _identity.SiteKey, _identity.Roster, masking, SecureRandomSource.Instance, OpenSpool("spool"),
-            _hospital.SecureSumsOnly)
-        { Newest = () => _identity.Roster };
-        var site = new HospitalSite(Id, _patients.Loaded.Data, security, OpenSpool("own"))
+            _identity.SiteKey, _identity.Roster, masking, SecureRandomSource.Instance, spool)
+        {
+            Newest = () => _identity.Roster,
+        };
+        var site = new HospitalSite(Id, _patients.Loaded.Data, security, _plan.Analyses.Create)
         {
             Privacy = Privacy,
             ReadPrivacy = _policy is null ? null : _policy.Read,
-            Studies = new SiteStudies(Book, new StudyReader(FederationJob.Parse, _analyses), _clock)
+            Studies = new SiteStudies(Book, new StudyReader(_plan.Analyses.Create), _clock)
             {
                 ListDatasets = ListDatasets,
             },
-            Analyses = _analyses,
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
             Updates = _hospital.Limits,
@@ -211,8 +213,6 @@ internal sealed class HospitalRole : IRole
         for (var first = 0; first < nodes.Length && _identity.Roster.Version == known; first++)
             await _membership!.RefreshAsync(_identity, nodes[first..], stop);
     }
-
-    private FileSpool OpenSpool(string name) => new(Path.Combine(_plan.Data, name), isFlushed: true);
 
     // If the ledger cannot be opened, the hospital declines each job with noise. Jobs without noise are not affected.
     private SitePrivacy OpenLedger(HospitalPolicy policy, string path)

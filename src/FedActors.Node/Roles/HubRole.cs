@@ -5,11 +5,11 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.Hosting;
 using Akka.Persistence;
 using FedActors.Core.Faults;
-using FedActors.Data;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -27,21 +27,19 @@ internal sealed class HubRole : IRole
     private readonly NodePlan _plan;
     private readonly HubPlan _hub;
     private readonly MemberIdentity _identity;
-    private readonly TrainerKind _trainers;
     private readonly TimeProvider _clock;
     private readonly IPeopleRoutes _people;
     private HospitalPort? _port;
 
     /// <exception cref="FaultException">The ports or the storage cannot be used.</exception>
     public HubRole(
-        NodePlan plan, MemberIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
-        IPeopleRoutes people, ILogger<HubRole> log)
+        NodePlan plan, MemberIdentity identity, DataFolder folder, TimeProvider clock, IPeopleRoutes people,
+        ILogger<HubRole> log)
     {
         _people = people;
         _plan = plan;
         _hub = plan.Hub!;
         _identity = identity;
-        _trainers = trainers;
         _clock = clock;
         var strangers = FindStrangers(plan, _hub, _identity.Roster).ToList();
         // A revoked hospital must not prevent the hub's start. If no hospital was revoked, the file is wrong.
@@ -71,7 +69,7 @@ internal sealed class HubRole : IRole
         // For a node that was built with Petabridge.Cmd. By default, it would listen on every address of the machine.
         akka.AddHocon($"petabridge.cmd {{ host = \"127.0.0.1\", port = {_hub.PetabridgePort} }}", HoconAddMode.Prepend);
         if (Database is not null)
-            akka.AddHocon(Database.PersistenceConfig(), HoconAddMode.Prepend);
+            akka.AddHocon(Database.PersistenceConfig().WithFallback(HubJournal.Config), HoconAddMode.Prepend);
         if (_hub.Cluster is { } cluster)
             HubCluster.Join(akka, cluster, _identity, Address, _clock);
     }
@@ -178,12 +176,10 @@ internal sealed class HubRole : IRole
 
     private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
     {
-        var settings = new HubLeader.Settings(
-            Database!, gateway, identity, _hub.Patience, _clock)
+        var settings = new HubLeader.Settings(Database!, gateway, identity, _hub.Patience, _clock, _plan.Analyses.Create)
         {
             Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
             Folder = _plan.Data,
-            Analyses = _trainers.Analyses,
         };
         return system.ActorOf(HubLeader.Props(settings), "hub");
     }

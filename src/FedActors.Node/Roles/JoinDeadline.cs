@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using FedActors.Node.Configuration;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Roles;
 

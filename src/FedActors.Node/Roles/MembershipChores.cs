@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
-using FedActors.Hub.Cluster;
+using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;

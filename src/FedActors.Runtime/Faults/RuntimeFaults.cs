@@ -250,4 +250,34 @@ public static class RuntimeFaults
     /// <remedy>Let the user that runs the node write the identity folder, and free some disk space. Then run
     /// <c>fedactors members import</c>.</remedy>
     public static readonly FaultNumber MembersFileNotStored = new(7207, ExitCode.Failed);
+
+    /// <summary>The node file named on the command line does not exist.</summary>
+    /// <remedy>Check the path. <c>hocon/coordinator.conf</c> and <c>hocon/hospital.conf</c> are example files.</remedy>
+    public static readonly FaultNumber NodeFileMissing = new(7010, ExitCode.BadInput);
+
+    /// <summary>The node file is not valid HOCON, or the current user may not read it.</summary>
+    /// <remedy>Check the line that the message names. Inside a list, put each section on its own lines.</remedy>
+    public static readonly FaultNumber NodeFileUnreadable = new(7011, ExitCode.BadInput);
+
+    /// <summary>The node file makes the management endpoint available to other machines. The endpoint has no login, so
+    /// any caller could control the hub. The node does not start.</summary>
+    /// <remedy>Write <c>127.0.0.1</c>. To connect from another machine, use <c>ssh -L</c>.</remedy>
+    public static readonly FaultNumber EndpointNotProtected = new(7091, ExitCode.BadInput);
+
+    /// <summary>The node file lists exactly two nodes that may lead the hub, or lists none although <c>self</c> has an
+    /// address. With two nodes, the hub stops when either of them fails, because the other one has no majority. Two
+    /// nodes therefore stop more often than one.</summary>
+    /// <remedy>List one node, or three or more. If the hub has one node and no other node joins it, remove the
+    /// <c>cluster</c> section.</remedy>
+    public static readonly FaultNumber HubOfTwoNodes = new(1081, ExitCode.BadInput);
+
+    /// <summary><c>self</c> is missing, or its address is not in the list <c>nodes</c>.</summary>
+    /// <remedy>Set <c>self</c> to this node's address, written as in <c>nodes</c>.</remedy>
+    public static readonly FaultNumber NodeNotOfHub = new(1083, ExitCode.BadInput);
+
+    /// <summary>A node that cannot lead the hub needs its own address in <c>self</c>: a hospital that is a member, or
+    /// an aggregator. The address is missing, or it belongs to a node that can lead.</summary>
+    /// <remedy>Set <c>self</c> to the <c>host:port</c> at which other nodes reach this node. List only nodes that may
+    /// lead in <c>nodes</c>.</remedy>
+    public static readonly FaultNumber NodeOfItsOwn = new(7160, ExitCode.BadInput);
 }

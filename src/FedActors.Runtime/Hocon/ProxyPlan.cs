@@ -14,7 +14,7 @@ public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
     /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
     public bool IsNone { get; init; }
 
-    internal static ProxyPlan Read(HoconReader reader)
+    public static ProxyPlan Read(HoconReader reader)
     {
         var (text, user) = (reader.Text("address"), reader.Text("user", ""));
         var file = reader.FilePath("password-file", "");

@@ -9,16 +9,9 @@ internal static class RemovedSettings
     private const string Networks =
         "Train the network with a Python program: set kind = external. See docs/trainers.md and samples/skin-lesions.";
 
-    private const string AlwaysSecure = "Remove it. Sums are always secure.";
+    private const string AlwaysSecure = "Remove it: sums are always secure.";
 
-    private const string NoRobustRules =
-        "Use fedavg, or another algorithm that needs only the sum. Sums are always secure, so the hub sees no single "
-        + "update.";
-
-    private const string OwnLayers =
-        "Remove it. A Python program keeps its own layers in task.folder. See docs/trainers.md.";
-
-    private const string SecureSums = "Remove it: sums are always secure. A large simulation leaves out the masks itself.";
+    private const string SecureSums = $"{AlwaysSecure} A large simulation leaves out the masks itself.";
 
     private const string RobustRules = "Nothing replaces it: a robust rule must read single updates, and sums are always "
         + "secure. See docs/strategies.md.";
@@ -34,17 +27,6 @@ internal static class RemovedSettings
         ["job.privacy.declared"] = NoiseForPrograms,
         ["job.privacy.group-time"] = NoiseForPrograms,
         ["job.privacy.groups"] = NoiseForPrograms,
-        ["job.secure-aggregation.enabled"] = AlwaysSecure,
-        ["job.training.algorithm = geometric-median"] = NoRobustRules,
-        ["job.training.algorithm = krum"] = NoRobustRules,
-        ["job.training.algorithm = median"] = NoRobustRules,
-        ["job.training.algorithm = multi-krum"] = NoRobustRules,
-        ["job.training.algorithm = norm-bound"] = NoRobustRules,
-        ["job.training.algorithm = scaffold"] = "Use fedprox, which also limits how far the hospitals drift apart.",
-        ["job.training.algorithm = trimmed-mean"] = NoRobustRules,
-        ["job.training.local-layers"] = OwnLayers,
-        ["node.hospital.secure-sums-only"] = AlwaysSecure,
-        ["policy.secure-aggregation-required"] = AlwaysSecure,
         ["job.secure-aggregation.enabled"] = SecureSums,
         ["job.training.algorithm = geometric-median"] = RobustRules,
         ["job.training.algorithm = krum"] = RobustRules,
@@ -57,7 +39,9 @@ internal static class RemovedSettings
         ["job.training.local-layers"] = OwnState,
         ["job.training.norm-bound"] = RobustRules,
         ["job.training.selected"] = RobustRules,
+        ["node.hospital.secure-sums-only"] = AlwaysSecure,
         ["policy.declared-noise"] = "Remove it. The node never relies on noise that a program adds.",
+        ["policy.secure-aggregation-required"] = AlwaysSecure,
     };
 
     /// <summary>The advice for a removed key; null if the key never existed.</summary>

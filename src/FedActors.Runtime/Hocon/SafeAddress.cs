@@ -3,7 +3,7 @@ using FedActors.Runtime.Faults;
 namespace FedActors.Runtime.Hocon;
 
 /// <summary>Reads the address of another service. It needs TLS unless it is on this machine.</summary>
-internal static class SafeAddress
+public static class SafeAddress
 {
     /// <summary>
     /// Null if the text is empty or refused. A fault never repeats the text, which may hold a secret.

@@ -13,7 +13,7 @@ namespace FedActors.Runtime.Membership;
 /// <param name="Code">As <see cref="JoinRequest.ComputeCode"/>.</param>
 /// <param name="Member">Null if the request is refused.</param>
 /// <param name="Refusal">Null if the request is granted.</param>
-public sealed record Verdict(JoinRequest Request, string Code, Member? Member, Fault? Refusal);
+public sealed record RequestOutcome(JoinRequest Request, string Code, Member? Member, Fault? Refusal);
 
 /// <summary>
 /// The folder of the federation's office: the root with its private key, and the <see cref="OfficeState"/>. Keep the
@@ -118,14 +118,14 @@ public sealed class CertificateAuthority
     /// of them has stolen it, and both are refused. The members learn of the result through <see cref="Issue"/>.
     /// </summary>
     /// <param name="lifetime">Of the new certificates.</param>
-    public ImmutableArray<Verdict> Admit(IEnumerable<JoinRequest> requests, TimeSpan lifetime)
+    public ImmutableArray<RequestOutcome> Admit(IEnumerable<JoinRequest> requests, TimeSpan lifetime)
     {
         var now = _clock.GetUtcNow();
         var fingerprint = Fingerprint;
         var open = requests.Distinct().Where(request => !State.HasGranted(request)).ToList();
         var genuine = open.Where(request => State.CheckRequest(request, fingerprint, now) is null).ToList();
         var state = State;
-        var verdicts = new List<Verdict>();
+        var verdicts = new List<RequestOutcome>();
         foreach (var request in open)
         {
             if (state.HasGranted(request))
@@ -134,7 +134,7 @@ public sealed class CertificateAuthority
             var member = refusal is null ? Certify(request, state.FindRole(request), now, lifetime) : null;
             if (member is not null)
                 state = state.Admit(request, member, now);
-            verdicts.Add(new Verdict(request, request.ComputeCode(fingerprint), member, refusal));
+            verdicts.Add(new RequestOutcome(request, request.ComputeCode(fingerprint), member, refusal));
         }
         Save(state);
         return [.. verdicts];

@@ -35,7 +35,7 @@ public sealed class IdentityFolder(string path)
     public bool IsWaiting => File.Exists(InvitationPath);
 
     /// <summary>All files that the folder can have. The key comes last, because a node starts only with it.</summary>
-    internal IEnumerable<string> Files => [OwnerPath, MembersPath, RequestFile, InvitationPath, KeyFile];
+    public IEnumerable<string> Files => [OwnerPath, MembersPath, RequestFile, InvitationPath, KeyFile];
 
     private string InvitationPath => Path.Combine(path, "waiting.invite");
 

@@ -84,7 +84,6 @@ public sealed class SiteFiles(string folder)
 
           # CHECK: studies without noise are possible, but only with secure sums over all hospitals of the study.
           without-noise = same-hospitals
-          secure-aggregation-required = on
           minimum-count = 5
 
           # CHECK: a model that is trained by gradient steps without noise can contain your patients' rows.

@@ -16,7 +16,7 @@ namespace FedActors.Runtime.Storage;
 public sealed class DatabaseSnapshots(Config config) : SnapshotStore
 {
     /// <summary>The path of the plugin's settings.</summary>
-    internal const string PluginId = "fedactors.snapshots";
+    public const string PluginId = "fedactors.snapshots";
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Akka.Serialization.Serialization _serializers = Context.System.Serialization;

@@ -7,7 +7,7 @@ namespace FedActors.Runtime.Storage;
 /// Flushes a folder, so that the names of its files are durable. Without this, a flushed file can disappear after a
 /// power failure. .NET cannot open a folder, so this class calls the C library.
 /// </summary>
-internal static class FolderFlush
+public static class FolderFlush
 {
     private const int ReadOnly = 0;
 

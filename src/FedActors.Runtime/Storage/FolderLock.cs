@@ -23,7 +23,7 @@ public static class FolderLock
 
     /// <summary>Waits about ten seconds for the folder's lock.</summary>
     /// <exception cref="IOException">Another process still holds the lock, or the folder cannot be written.</exception>
-    internal static FileStream WaitFor(string folder)
+    public static FileStream WaitFor(string folder)
     {
         try
         {
@@ -38,7 +38,7 @@ public static class FolderLock
     /// <summary>Calls <paramref name="open"/> again while another process has locked the file, for about ten seconds.
     /// </summary>
     /// <exception cref="IOException">The file is still locked, or cannot be opened.</exception>
-    internal static FileStream WaitToOpen(Func<FileStream> open)
+    public static FileStream WaitToOpen(Func<FileStream> open)
     {
         for (var tries = 1; ; tries++)
         {

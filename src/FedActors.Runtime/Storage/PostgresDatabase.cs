@@ -110,7 +110,7 @@ public sealed class PostgresDatabase : StateDatabase
 
     /// <summary>Whether the database has no table.</summary>
     /// <exception cref="NpgsqlException">The database cannot be reached.</exception>
-    internal static bool IsEmpty(PostgresPlan plan)
+    public static bool IsEmpty(PostgresPlan plan)
     {
         using var connection = new NpgsqlConnection(StringOf(plan));
         connection.Open();

@@ -13,7 +13,7 @@ public abstract class StateDatabase(string connectionString)
     // By default, Akka gives a journal 30 seconds and a snapshot store 20. A busy machine needs longer, and a timeout
     // would end the job. An unreachable database reports its failure much earlier. Most actors have no snapshots, so
     // none are searched.
-    internal const string Patient = """
+    public const string Patient = """
         akka.persistence {
           snapshot-store.plugin = "akka.persistence.no-snapshot-store"
           journal-plugin-fallback {

@@ -7,7 +7,7 @@ namespace FedActors.Runtime.Transport;
 /// <summary>The proxy between a hospital and its hub, and the login. The node file wins over the system's settings.
 /// </summary>
 /// <exception cref="Protocol.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
-internal sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
+public sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
 {
     private readonly NetworkCredential? _login = plan.User.Length == 0 ? null
         : new(plan.User, plan.PasswordFile.Length == 0 ? "" : PrivateFile.ReadPassword(plan.PasswordFile));

@@ -26,7 +26,7 @@ public static class HubTls
             ProxyPlan.OfSystem);
     }
 
-    internal static HttpClient CreateClient(
+    public static HttpClient CreateClient(
         Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy)
     {
         var handler = new SocketsHttpHandler

@@ -2,9 +2,9 @@ using System.Net;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Node.Faults;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Hocon;
+using FedActors.Reports.Serving;
 using FedActors.Runtime.Storage;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.OpenIdConnect;
@@ -15,7 +15,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 
-namespace FedActors.Consoles;
+namespace FedActors.Node.Hosting;
 
 /// <summary>A door on a hospital's intranet, with TLS. The hospital's own provider of OpenID Connect logs people in.
 /// Only the members of one group get a session.</summary>

@@ -1,8 +1,7 @@
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Storage;
 
-namespace FedActors.Hospital.Records;
+namespace FedActors.Node.Configuration;
 
 /// <summary>Remembers the node file that a node has started with. So <c>doctor</c> can tell which changes the running
 /// node does not use yet.</summary>

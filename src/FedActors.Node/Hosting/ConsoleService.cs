@@ -1,9 +1,12 @@
+using FedActors.Hospital.Consoles;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
+using FedActors.Reports.Serving;
+using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Consoles;
+namespace FedActors.Node.Hosting;
 
 /// <summary>Serves a hospital's console while its node runs. The node also works if a door cannot open.</summary>
 internal sealed class ConsoleService(

@@ -1,34 +1,29 @@
 using System.Text;
-using FedActors.Core.Faults;
 using FedActors.Data;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
-using FedActors.Monitoring;
-using FedActors.Node.Configuration;
-using FedActors.Node.Monitoring;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Consoles;
-using FedActors.Roles;
-using FedActors.Runtime.Membership;
+using FedActors.Reports.Serving;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Consoles;
+namespace FedActors.Hospital.Consoles;
 
 /// <summary>
 /// The data officer's pages. Each form calls the <see cref="DataOfficer"/>, as the command line does.
 /// </summary>
-internal sealed class HospitalConsole(
-    NodePlan started, MemberIdentity identity, HospitalRole hospital, NodeHealth health, TrainerKind trainers,
-    TimeProvider clock, ILogger<HospitalConsole> log) : IConsole
+public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider clock, ILogger<HospitalConsole> log)
+    : IConsole
 {
     private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
 
-    private readonly KeptResults _results = new(started.Data);
+    private readonly KeptResults _results = new(hospital.Started.Data);
 
-    public string Site => identity.Name;
+    public string Site => hospital.Identity.Name;
 
     public IReadOnlyList<MenuItem> Menu { get; } =
     [
@@ -39,6 +34,8 @@ internal sealed class HospitalConsole(
     public string? Alarm => clock.GetUtcNow() - hospital.HeardAt <= LongestSilence
         ? null
         : "The hub is unreachable, so no new study arrives. Your decisions still count at once.";
+
+    private HospitalNode Started => hospital.Started;
 
     public void MapPages(IEndpointRouteBuilder routes)
     {
@@ -74,7 +71,7 @@ internal sealed class HospitalConsole(
     }
 
     // The node file as it was at the start. It cannot have a fault.
-    private DataOfficer UseFirstFile(Visit visit) => new(started, visit.Person, clock) { Log = LogDeletion };
+    private DataOfficer UseFirstFile(Visit visit) => new(Started, visit.Person, clock) { Log = LogDeletion };
 
     // Datasets and opt-outs can change while the node runs.
     private DataOfficer UseCurrentFile(Visit visit) => new(ReadNode(), visit.Person, clock);
@@ -85,10 +82,10 @@ internal sealed class HospitalConsole(
 
     private void LogDeletion(string text) => log.LogInformation("{Deletion}", text);
 
-    private NodePlan ReadNode()
+    private HospitalNode ReadNode()
     {
-        var now = NodeFile.Read(started.File).Hospital ?? started.Hospital!;
-        return started with { Hospital = started.Hospital! with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
+        var now = HospitalNode.Read(Started.File).Settings;
+        return Started with { Settings = Started.Settings with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
     }
 
     private IResult Approve(Visit visit, string study)
@@ -138,7 +135,7 @@ internal sealed class HospitalConsole(
             InputFaults.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
     };
 
-    private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(started));
+    private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
 
     private IResult ShowInbox(Visit visit) => visit.Show<InboxPage>(
         "Inbox", new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings));
@@ -155,7 +152,7 @@ internal sealed class HospitalConsole(
         var name = $"{study}.{job}";
         var result = _results.Find(name);
         var test = Snapshots.FindTest(name);
-        var asked = review.Reader.ReadJob(review.Study.Signed, text, name);
+        var asked = review.Reader.ReadJob(review.Study.Signed, review.FindJob(job), name);
         var model = new JobPage.Model(review, asked, text, result, test, Snapshots.ListFindings(name));
         return visit.Show<JobPage>($"Job {job}", model);
     }
@@ -169,7 +166,7 @@ internal sealed class HospitalConsole(
     private ReleaseListing ReadReleases(string? study, bool keepsEntries)
     {
         var listing = new ReleaseListing(study, job: null) { KeepsEntries = keepsEntries };
-        listing.Read(new ReleaseFile(started.Data, clock));
+        listing.Read(new ReleaseFile(Started.Data, clock));
         return listing;
     }
 
@@ -186,13 +183,7 @@ internal sealed class HospitalConsole(
     private async Task<IResult> ShowDatasetsAsync(Visit visit, bool check = false)
     {
         var node = ReadNode();
-        var checks = hospital.Datasets;
-        if (check)
-        {
-            var loaded = HospitalPatients.Load(node, trainers.Open).Loaded;
-            await loaded.Data.DisposeAsync();
-            checks = loaded.Datasets;
-        }
+        var checks = check ? await hospital.CheckDatasetsAsync(node) : hospital.Datasets;
         var studies = new DataOfficer(node, visit.Person, clock).ListStudies();
         return visit.Show<DatasetsPage>("Datasets", new DatasetsPage.Model(node, checks, check, studies));
     }
@@ -203,8 +194,9 @@ internal sealed class HospitalConsole(
 
     private async Task<IResult> ShowHealthAsync(Visit visit, bool doctor = false)
     {
-        var findings = doctor ? await new Doctor(clock, trainers.Open).ExamineAsync(started.File) : null;
-        var model = new HealthPage.Model(await health.CheckAsync(visit.Cancel), identity, hospital.HeardAt, findings);
+        var findings = doctor ? await hospital.ExamineAsync() : null;
+        var faults = await hospital.CheckHealthAsync(visit.Cancel);
+        var model = new HealthPage.Model(faults, hospital.Identity, hospital.HeardAt, findings);
         return visit.Show<HealthPage>("Health", model);
     }
 }

@@ -1,19 +1,18 @@
 using Akka.Actor;
 using Akka.Hosting;
-using FedActors.Consoles;
-using FedActors.Core.Faults;
 using FedActors.Data;
+using FedActors.Hospital.Consoles;
 using FedActors.Hub.Api;
-using FedActors.Hub.Cluster;
 using FedActors.Management;
 using FedActors.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
+using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Roles;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
-using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -24,7 +23,7 @@ namespace FedActors.Hosting;
 /// A hub or a hospital on .NET's Generic Host. The host handles signals. It starts the role, the actors and then the
 /// management endpoint, and stops them in the opposite order. The node file is its only configuration.
 /// </summary>
-public sealed class Node : IAsyncDisposable
+public sealed class NodeHost : IAsyncDisposable
 {
     private const string AkkaSettings = """
         akka.loglevel = INFO
@@ -40,7 +39,7 @@ public sealed class Node : IAsyncDisposable
     private ActorSystem? _system;
     private bool _hasFailed;
 
-    private Node(NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
+    private NodeHost(NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
     {
         _plan = plan;
         // Unlike the default builders, this one reads no appsettings.json and no environment variables.
@@ -75,14 +74,14 @@ public sealed class Node : IAsyncDisposable
     /// <exception cref="FaultException">The node could not start, or its actors ended by themselves.</exception>
     public static async Task RunAsync(NodePlan plan, TimeProvider clock, TrainerKind trainers, CancellationToken stop)
     {
-        await using var node = new Node(plan, clock, trainers);
+        await using var node = new NodeHost(plan, clock, trainers);
         var lifetime = node.Services.GetRequiredService<IHostApplicationLifetime>();
         // Akka.Hosting stops the host if the actors end. After a signal, the actors end later than this.
         lifetime.ApplicationStopping.Register(() => node._hasFailed = node._system?.WhenTerminated.IsCompleted == true);
         await using var request = stop.Register(lifetime.StopApplication);
         try
         {
-            var log = node.Services.GetRequiredService<ILogger<Node>>();
+            var log = node.Services.GetRequiredService<ILogger<NodeHost>>();
             await AdmissionWait.WaitAsync(plan, clock, log, lifetime.ApplicationStopping);
             await node.StartHostAsync();
             await node._host.WaitForShutdownAsync(CancellationToken.None);
@@ -101,10 +100,10 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Starts a node that runs until it is disposed.</summary>
     /// <param name="listener">Also hears the log, from its first line on.</param>
     /// <exception cref="FaultException">The node would be insecure or could not work. Nothing runs.</exception>
-    public static async Task<Node> StartAsync(
+    public static async Task<NodeHost> StartAsync(
         NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
     {
-        var node = new Node(plan, clock, trainers, listener);
+        var node = new NodeHost(plan, clock, trainers, listener);
         try
         {
             await node.StartHostAsync();
@@ -137,7 +136,7 @@ public sealed class Node : IAsyncDisposable
     {
         // This does nothing unless Windows has started the program as a service.
         services.AddWindowsService(service => service.ServiceName = "fedactors-node");
-        services.AddSingleton(provider => MemberIdentity.Open(_plan, provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(provider => _plan.OpenIdentity(provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<DataFolder>().AddSingleton<NodeHealth>().AddSingleton<IPeopleRoutes, PeopleRoutes>();
         services.AddHealthChecks().AddCheck<DiskCheck>("disk").AddCheck<MembershipCheck>("membership");
         if (_plan.Role == NodeRole.Hub)
@@ -149,6 +148,7 @@ public sealed class Node : IAsyncDisposable
         {
             AddRole<HospitalRole, HospitalCheck>(services);
             services.AddSingleton<INeeds, WaitingApprovals>().AddHostedService<SnapshotSweep>();
+            services.AddSingleton<IRunningHospital, RunningHospital>();
             services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
         }
         if (_plan.Webhook is not null)
@@ -195,7 +195,7 @@ public sealed class Node : IAsyncDisposable
         }
         Operators = Services.GetService<HubRole>()?.Operators;
         if (Services.GetService<ManagementEndpoint>() is { } endpoint)
-            Services.GetRequiredService<ILogger<Node>>().LogInformation(
+            Services.GetRequiredService<ILogger<NodeHost>>().LogInformation(
                 "The management endpoint listens on port {Port} of this machine", endpoint.Address.Port);
     }
 }

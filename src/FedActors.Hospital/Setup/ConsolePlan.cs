@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
 
-namespace FedActors.Runtime.Hocon;
+namespace FedActors.Hospital.Setup;
 
 /// <summary>Where a hospital's node serves its console: <c>node.hospital.console</c>.</summary>
 /// <param name="Port">The port on loopback; 0 for a free one, and null for none.</param>

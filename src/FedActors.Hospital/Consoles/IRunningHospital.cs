@@ -1,0 +1,39 @@
+using FedActors.Runtime.Monitoring;
+using System.Collections.Immutable;
+using FedActors.Data;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
+
+namespace FedActors.Hospital.Consoles;
+
+/// <summary>What the console shows of the node that serves it.</summary>
+public interface IRunningHospital
+{
+    /// <summary>The node file as it was at the start.</summary>
+    HospitalNode Started { get; }
+
+    MemberIdentity Identity { get; }
+
+    StudyBookFile Book { get; }
+
+    /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
+    SitePrivacy? Privacy { get; }
+
+    /// <summary>What the check of each dataset found at the node's start.</summary>
+    ImmutableArray<CheckedDataset> Datasets { get; }
+
+    /// <summary>When the hub was last heard; null if it never was.</summary>
+    DateTimeOffset? HeardAt { get; }
+
+    /// <summary>Checks all rows of these datasets now.</summary>
+    Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node);
+
+    /// <summary>Why the node cannot do its work; empty if it can.</summary>
+    Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancel);
+
+    /// <summary>Runs the checks of <c>fedactors doctor</c>.</summary>
+    Task<IReadOnlyList<Finding>> ExamineAsync();
+}

@@ -1,0 +1,35 @@
+using FedActors.Analyses;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Hospital.Setup;
+
+/// <summary>What the code of a hospital needs of its node file. All paths are absolute.</summary>
+/// <param name="File">The path that faults name.</param>
+/// <param name="Data">The folder of the book of studies, the snapshots and the release record.</param>
+/// <param name="Identity">The folder of the private key and the members file.</param>
+public sealed record HospitalNode(string File, string Data, string Identity, HospitalPlan Settings)
+{
+    /// <summary>The analyses that the hospital knows.</summary>
+    public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;
+
+    /// <summary>Reads only the hospital's part of a node file. The node checks the rest when it starts.</summary>
+    /// <exception cref="FaultException">This part has faults, or the file is a hub's.</exception>
+    public static HospitalNode Read(string path)
+    {
+        var faults = new List<Fault>();
+        var node = HoconReader.Of(NodeText.Parse(path).WithFallback(Reference.Config), "node", path, faults);
+        if (node.Text("role") == "hub")
+            throw RefuseHub(path);
+        var data = NodeText.ReadFolder(node, "data");
+        var identity = NodeText.ReadFolder(node, "identity");
+        var settings = HospitalSection.Read(node.Section("hospital"));
+        return faults.Count == 0 ? new HospitalNode(path, data, identity, settings) : throw new FaultException(faults);
+    }
+
+    /// <summary>The fault for a hub's node file where a hospital's is needed.</summary>
+    public static FaultException RefuseHub(string file) => new(new Fault(HospitalFaults.SettingOfAnotherRole,
+        "This is the node file of a hub. Only a hospital has patients and approves studies.", file,
+        "Give the node file of a hospital."));
+}

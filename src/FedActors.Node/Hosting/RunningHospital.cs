@@ -1,0 +1,44 @@
+using FedActors.Runtime.Monitoring;
+using System.Collections.Immutable;
+using FedActors.Data;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Consoles;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
+using FedActors.Monitoring;
+using FedActors.Node.Monitoring;
+using FedActors.Protocol.Faults;
+using FedActors.Roles;
+using FedActors.Runtime.Membership;
+
+namespace FedActors.Node.Hosting;
+
+/// <summary>Shows a hospital's node to its console.</summary>
+internal sealed class RunningHospital(
+    HospitalRole role, MemberIdentity identity, NodeHealth health, TrainerKind trainers, TimeProvider clock)
+    : IRunningHospital
+{
+    public HospitalNode Started => role.Started;
+
+    public MemberIdentity Identity => identity;
+
+    public StudyBookFile Book => role.Book;
+
+    public SitePrivacy? Privacy => role.Privacy;
+
+    public ImmutableArray<CheckedDataset> Datasets => role.Datasets;
+
+    public DateTimeOffset? HeardAt => role.HeardAt;
+
+    public async Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node)
+    {
+        var loaded = HospitalPatients.Load(node, trainers.Open).Loaded;
+        await loaded.Data.DisposeAsync();
+        return loaded.Datasets;
+    }
+
+    public Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancel) => health.CheckAsync(cancel);
+
+    public async Task<IReadOnlyList<Finding>> ExamineAsync() =>
+        await new Doctor(clock, trainers.Open).ExamineAsync(Started.File);
+}

@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>Reads the section <c>cluster</c> of a hub or a hospital.</summary>
+public static class ClusterSection
+{
+    /// <summary>Null if the node is in no cluster.</summary>
+    public static ClusterPlan? Read(HoconReader reader, bool isHub)
+    {
+        var nodes = reader.Texts("nodes").Select(text => HostPort.Read(reader, "nodes", text))
+            .OfType<HostPort>().Distinct().ToImmutableArray();
+        var self = reader.Text("self", "") is { Length: > 0 } text ? HostPort.Read(reader, "self", text) : null;
+        var plan = new ClusterPlan(
+            nodes, self ?? new HostPort("", 0), ReadListen(reader),
+            reader.Duration("stable-after", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)),
+            isHub ? ReadRoles(reader) : [ClusterRole.Hospital], isHub ? reader.Hospitals("hospitals") : []);
+        foreach (var member in plan.Hospitals.Where(member => !HospitalId.IsPlain(member.ToString())))
+            reader.Report(InputFaults.ValueOutOfRange, $"'{member}' is not a valid name for a site.",
+                "hospitals", "Write the name in the members file: 1 to 64 letters, digits, '-', '_' or '.'.");
+        reader.Done();
+        if (nodes.IsEmpty && self is null)
+            return null;
+        if (nodes.Length is 0 or 2)
+            reader.Report(RuntimeFaults.HubOfTwoNodes,
+                nodes.IsEmpty
+                    ? "The list of nodes that may lead the hub is empty."
+                    : "A hub of 2 nodes is less reliable than a single node: if one node fails, the other has "
+                        + "no majority and stops.",
+                "nodes", "List one node, or at least three.");
+        var leads = plan.Roles.Contains(ClusterRole.Coordinating);
+        if (leads && (self is null || !nodes.Contains(self)))
+            reader.Report(RuntimeFaults.NodeNotOfHub, $"'{self}' is not in the list of nodes.",
+                "self", "Write this node's own address, exactly as in nodes.");
+        else if (!leads && (self is null || nodes.Contains(self)))
+            reader.Report(RuntimeFaults.NodeOfItsOwn,
+                self is null
+                    ? "This node has no address in the cluster."
+                    : $"'{self}' is the address of a node that may lead the hub, but this node may not.",
+                "self", "Write the host:port where the other nodes can reach this node.");
+        return plan;
+    }
+
+    /// <summary>Reads the key <c>listen</c>; empty if it is not set.</summary>
+    public static string ReadListen(HoconReader reader)
+    {
+        var listen = reader.Text("listen", "");
+        if (listen.Any(c => char.IsWhiteSpace(c) || c is '"' or '/' or ':'))
+            reader.Report(RuntimeFaults.AddressMalformed, $"'{listen}' is not a valid address.",
+                "listen", "Write a host name or an IPv4 address, without a port.");
+        return listen;
+    }
+
+    private static ImmutableArray<string> ReadRoles(HoconReader reader)
+    {
+        string[] known = [ClusterRole.Coordinating, ClusterRole.Aggregating];
+        var roles = reader.Texts("roles").Distinct().ToImmutableArray();
+        foreach (var unknown in roles.Except(known))
+            reader.Report(InputFaults.UnknownName, $"'{unknown}' is not a role of a hub node.",
+                "roles", $"Accepted roles: {string.Join(", ", known)}.");
+        if (roles.IsEmpty && !reader.IsFaulty("roles"))
+            reader.Report(InputFaults.MissingKey, "The list of roles is empty.",
+                "roles", $"Write one or both of {string.Join(", ", known)}.");
+        return roles;
+    }
+}
