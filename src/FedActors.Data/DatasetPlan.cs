@@ -1,4 +1,5 @@
 using FedActors.Core.Dictionaries;
+using FedActors.Data.Queries;
 
 namespace FedActors.Data;
 

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;

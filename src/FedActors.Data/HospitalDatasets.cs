@@ -1,10 +1,11 @@
 using FedActors.Analyses.Checks;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -39,11 +40,11 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
     }
 
-    public async ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop)
+    public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop)
     {
         using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
         var patients = Read(job, snapshots.Open(snapshot));
-        if (job.Privacy.Mode != PrivacyMode.Off)
+        if (job.Job.HasNoise)
             OwnChecks.Run(job, patients);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
         return patients with { Close = open.CloseAsync };
@@ -51,32 +52,34 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
 
-    private JobPatients Read(JobPlan job, Snapshot snapshot)
+    private JobPatients Read(AnalysisRun run, Snapshot snapshot)
     {
-        var columns = JobColumns.Admit(job, snapshot.Dictionary);
+        var job = run.Job;
+        var columns = JobColumns.Admit(run, snapshot.Dictionary);
         if (job.Privacy is { Mode: not PrivacyMode.Off, PatientId: not null } && !snapshot.HasPatientIds)
             throw new FaultException(new Fault(AnalysisFaults.HospitalUnfit,
-                $"The dataset '{job.Dataset}' does not say which rows belong to one patient.",
+                $"The dataset '{job.Settings.Dataset}' does not say which rows belong to one patient.",
                 "job.privacy.patient-id", "Let the hospital's query return the column patient."));
         var filter = RowFilter.Parse(job);
         // A pattern also declares columns that the query does not return.
         if (PreparedTable.Missing(filter.Columns, snapshot.Table) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
-        var own = snapshot.HoldOut(job.Evaluation.HeldOut).Select(filter.Apply, snapshot.Table.Keep(columns));
+        var own = snapshot.HoldOut(run.Limits.HeldOut).Select(filter.Apply, snapshot.Table.Keep(columns));
         var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
-        var trainer = trainers.Open(job, tables, () => PatientFolder.Create(job, own.Train, own.Test, snapshot.Source));
+        var trainer = trainers.Open(
+            run, tables, training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source));
         return new JobPatients(own.Train, own.Test, trainer)
         {
             Excluded = own.Excluded,
             WantsAdvice = true,
             OnFinding = finding => KeepFinding(job, finding),
-            OnTested = (plan, weights, rows) =>
-                KeepTest(plan, weights, rows, isHeldOut: job.IsSum || own.Test.Count > 0),
+            OnTested = (tested, weights, rows) =>
+                KeepTest(tested, weights, rows, isHeldOut: tested.OnlyTests || own.Test.Count > 0),
         };
     }
 
     // Only a hospital with a finding writes. So a failure must change nothing that the hub can see.
-    private void KeepFinding(JobPlan job, OwnFinding finding)
+    private void KeepFinding(JobContext job, OwnFinding finding)
     {
         try
         {
@@ -90,16 +93,16 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // A failure here may depend on the patients. So it must change nothing that the hub can see.
-    private void KeepTest(JobPlan job, GlobalModel weights, Predictions rows, bool isHeldOut)
+    private void KeepTest(TrainingJob job, GlobalModel weights, Predictions rows, bool isHeldOut)
     {
         try
         {
             var model = $"{weights.As(job.Model.Layout).ParametersHash}";
-            snapshots.KeepTest(job.Name, OwnTest.Measure(model, rows, isHeldOut));
+            snapshots.KeepTest(job.Job.Name, OwnTest.Measure(model, rows, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            log($"The figures of job {job.Name} for this hospital's own patients are not kept: {e.GetType().Name}.");
+            log($"The figures of {job} for this hospital's own patients are not kept: {e.GetType().Name}.");
         }
     }
 }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Steps;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -27,7 +28,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
     }
 
     /// <summary>For nodes whose patients are in tables.</summary>
-    public static TrainerKind Kind { get; } = new(Load, AnalysisCatalog.Create, ProgramFiles.DigestOf);
+    public static TrainerKind Kind { get; } = new(Load, AnalysisCatalog.BuiltIn.Create, ProgramFiles.DigestOf);
 
     internal bool HasPrograms => !_settings.All.IsEmpty;
 
@@ -60,14 +61,16 @@ public sealed class HospitalTrainers : IAsyncDisposable
     /// <summary>Makes the trainer of one job. Starts no program, and writes no file.</summary>
     /// <param name="tables">Trains the models of FedActors. It refuses the job of an unknown program.</param>
     /// <param name="listPatients">Called only if a program trains the job.</param>
-    internal ITrainer Open(JobPlan job, TabularTrainer tables, Func<PatientFolder> listPatients)
+    internal ITrainer Open(AnalysisRun run, TabularTrainer tables, Func<TrainingJob, PatientFolder> listPatients)
     {
+        if (run.Model is not TrainingJob { Model.IsProgram: true } job)
+            return tables;
         var program = _settings.All.FirstOrDefault(program => program.Name == job.Model.Trainer);
-        if (job.Model.Kind != ModelKind.External || program is null)
+        if (program is null)
             return tables;
         var home = Path.Combine(_settings.Folder, program.Name);
         var meeting = _meetings.GetValueOrDefault(program.Name);
-        var site = new ProgramSite(Path.Combine(home, WorkFolder.Name(job)), _settings.Log)
+        var site = new ProgramSite(Path.Combine(home, WorkFolder.Name(run.Hash)), _settings.Log)
         {
             Gpus = Gpus,
             Archive = home,
@@ -75,7 +78,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
             IsShared = meeting is not null,
         };
         var turns = meeting ?? (IProgramTurns)_running;
-        return new JobProgram(new ProgramTrainer(program, listPatients(), site), turns, _settings);
+        return new JobProgram(new ProgramTrainer(program, listPatients(job), site), turns, _settings);
     }
 
     // Returns what the node's log should say.

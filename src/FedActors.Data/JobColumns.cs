@@ -1,7 +1,8 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -13,22 +14,22 @@ public static class JobColumns
     /// <summary>The entries of the job's dictionary that the job uses. A program gets all files, and all other columns
     /// unless the job lists its inputs.</summary>
     /// <exception cref="FaultException">FA-2071: the job uses a column that it does not declare.</exception>
-    public static DataDictionary ListUsed(JobPlan job)
+    public static DataDictionary ListUsed(AnalysisRun job)
     {
-        var dictionary = new DataDictionary(job.Dictionary);
-        var columns = AnalysisCatalog.Create(job).Limits.Columns;
+        var dictionary = new DataDictionary(job.Job.Dictionary);
+        var columns = job.Limits.Columns;
         return new DataDictionary(columns.Select(column => dictionary.Require(column, "job.dictionary")));
     }
 
     /// <summary>As <see cref="ListUsed"/>, if the hospital declares each of these columns as the job does.</summary>
     /// <exception cref="FaultException">FA-2071, FA-2072: the hospital declares a column otherwise, or not at all.
     /// </exception>
-    public static DataDictionary Admit(JobPlan job, DataDictionary own)
+    public static DataDictionary Admit(AnalysisRun job, DataDictionary own)
     {
         var used = ListUsed(job);
         foreach (var column in used.Entries)
         {
-            var declared = own.Require(column.Name, $"the hospital's dataset {job.Dataset}");
+            var declared = own.Require(column.Name, $"the hospital's dataset {job.Job.Settings.Dataset}");
             if (column.ListDifferences(declared).ToList() is [_, ..] keys)
                 throw Refuse(column.Name, string.Join(", ", keys));
         }
@@ -37,9 +38,10 @@ public static class JobColumns
             used.Entries.Select(entry => entry.Name), entry => entry.Name, StringComparer.OrdinalIgnoreCase);
         if (unnamed.FirstOrDefault(entry => used.Find(entry.Name) is not null) is { } covered)
             throw Refuse(covered.Name, "a pattern in the job, and an entry of its own at the hospital");
-        if (job.Model.Kind == ModelKind.External)
+        // Only the inputs of an earlier or a finished model do not follow from the dictionary.
+        if (job.Model is not TrainingJob { Model: { IsProgram: false } model })
             return used;
-        var (inputs, target) = Preparation.Of(job.Model);
+        var (inputs, target) = model.Preparation;
         if (inputs.FirstOrDefault(input => !DeclaredInputs.Follows(input, Find(input.Column))) is { } other)
             throw Refuse(other.Column, "type, range or values");
         if (target.Columns.Any(column => Find(column).Type == ColumnType.File)

@@ -1,5 +1,5 @@
 
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Data.Programs;
 
 namespace FedActors.Data;

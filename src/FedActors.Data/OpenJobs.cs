@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Steps;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 
 namespace FedActors.Data;
@@ -15,9 +17,9 @@ internal sealed class OpenJobs : IAsyncDisposable
     private bool _isStopped;
 
     /// <summary>Waits until nobody else opens this job or cleans its folder. Then closes its former view.</summary>
-    public async Task<Turn> TakeTurnAsync(JobPlan job, CancellationToken stop)
+    public async Task<Turn> TakeTurnAsync(AnalysisRun job, CancellationToken stop)
     {
-        var name = WorkFolder.Name(job);
+        var name = WorkFolder.Name(job.Hash);
         var turn = await Turn.TakeAsync(FindTurns(name), stop);
         // The caller of CloseAsync receives a failure of the former view.
         if (_open.TryGetValue(name, out var former))
@@ -38,9 +40,9 @@ internal sealed class OpenJobs : IAsyncDisposable
 
     /// <summary>Records a job as open. The caller has the job's turn.</summary>
     /// <exception cref="OperationCanceledException">The node stops.</exception>
-    public async Task<OpenJob> AddAsync(JobPlan job, ITrainer trainer)
+    public async Task<OpenJob> AddAsync(AnalysisRun job, ITrainer trainer)
     {
-        var name = WorkFolder.Name(job);
+        var name = WorkFolder.Name(job.Hash);
         var open = new OpenJob(trainer, () => _open.TryRemove(name, out _));
         lock (_gate)
         {

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Tables;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;

@@ -1,6 +1,8 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
+using FedActors.Reports.Plots;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports;
 

@@ -1,12 +1,16 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Consoles;
+using FedActors.Reports.Layout;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Sections;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,9 +20,7 @@ namespace FedActors.Reports;
 /// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
 public static class Pages
 {
-    internal static MarkupString Style { get; } = new(ReadResource("report.css"));
-
-    private static string FigureStyle => field ??= ReadResource("figure.css");
+    private static string FigureStyle => field ??= Assets.Read("figure.css");
 
     /// <summary>The report of a job with a model.</summary>
     public static string Render(ModelView view) => Render<ModelReport>(view);
@@ -42,30 +44,23 @@ public static class Pages
     public static string Render(OwnImages view) => Render<ImagesReport>(view);
 
     /// <summary>Loads the code for results and reports on another thread, while the caller trains the model.</summary>
-    public static void WarmUp(JobPlan plan) => _ = Task.Run(() =>
+    public static void WarmUp(TrainingJob job) => _ = Task.Run(() =>
     {
-        var empty = new JobResult(plan.Name, plan.Analysis, []);
+        var empty = new JobResult(job.Job.Name, TrainKind.Key, []);
         empty.ToBytes();
-        Render(new ModelView(empty, plan.Model, DataStory.None));
+        Render(new ModelView(empty, job.Model, DataStory.None));
     });
 
     /// <summary>The report of a federation's result.</summary>
     public static string Render(JobResult result) => result.Analysis switch
     {
-        JobPlan.Train => Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None)),
-        JobPlan.Describe => Render(new DescribedPatients(result, DataStory.None, IsSimulation: false)),
+        TrainKind.Key => Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None)),
+        DescribeKind.Key => Render(new DescribedPatients(result, DataStory.None, IsSimulation: false)),
         _ => Render(new PaperView(result, DataStory.None)),
     };
 
     /// <summary>A page of a console.</summary>
     public static string Render(Frame frame) => Render<Shell>(frame);
-
-    /// <summary>The text of <c>report.css</c>, <c>console.css</c> or <c>live.js</c>.</summary>
-    public static string ReadResource(string name)
-    {
-        using var reader = new StreamReader(typeof(Pages).Assembly.GetManifestResourceStream(name)!);
-        return reader.ReadToEnd();
-    }
 
     private static string Render<TPage>(object view) where TPage : IComponent
     {

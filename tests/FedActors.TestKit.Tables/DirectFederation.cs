@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -14,9 +11,8 @@ namespace FedActors.TestKit;
 public static class DirectFederation
 {
     public static async Task<(State State, JobResult Result)> RunAsync(
-        JobPlan job, IAnalysis analysis, params IReadOnlyList<IJobData> hospitals)
+        AnalysisRun run, params IReadOnlyList<IJobData> hospitals)
     {
-        var run = new AnalysisRun(job, analysis);
         var cohort = hospitals.Select((_, number) => new HospitalId($"h{number:000}")).ToImmutableArray();
         var state = run.Start(GlobalModel.None);
         while (run.NextStep(state) is { } step)
@@ -28,7 +24,7 @@ public static class DirectFederation
             var sum = new DecodedSum([0], cohort.Length, cohort.Length, Counts: [.. totals]);
             state = run.Fold(run.PlanRound(state, cohort), sum);
         }
-        return (state, run.Finish(state, []));
+        return (state, run.Finish(state, rounds: [], members: []));
     }
 
     private static async Task AddAsync(IJobData hospital, IQuestion question, long[] totals)

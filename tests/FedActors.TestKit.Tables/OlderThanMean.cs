@@ -1,39 +1,57 @@
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.TestKit;
 
-/// <summary>The share of patients who are at least as old as the mean. It needs two sums.</summary>
-public sealed class OlderThanMean(JobPlan job) : IAnalysis
+/// <summary>The keys of <c>analysis = older-than-mean</c>.</summary>
+public sealed record OlderThanMeanSettings
 {
-    public Disclosure Limits { get; } = new(MostRounds: 2) { Columns = ["age"], IsExact = true };
+    [Setting("A patient counts as older from this many years above the mean age.", Maximum = 100)]
+    public double Margin { get; init; }
+}
 
-    public Step? NextStep(State state) => state.Sums switch
-    {
-        0 => new SumStep("mean", job, new AgesFrom(0)),
-        1 => new SumStep("count", job, new AgesFrom(state.Find<Everybody>()!.MeanAge)),
-        _ => null,
-    };
+/// <summary>The share of patients who are at least as old as the mean. It needs two sums.</summary>
+public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
+{
+    public override string Name => "older-than-mean";
 
-    public State Fold(State state, OpenSum sum)
+    public override string Summary => "The share of patients who are at least as old as the mean.";
+
+    protected override IAnalysis Create(OlderThanMeanSettings settings, JobContext job) => new Sums(settings, job);
+
+    private sealed class Sums(OlderThanMeanSettings settings, JobContext job) : IAnalysis
     {
-        var patients = sum.Totals[0];
-        if (state.Sums == 0)
-            return state.With(new Everybody(patients, MeanAge: sum.Totals[1] / patients));
-        return state.With(new Older(patients));
+        public Disclosure Limits { get; } = new(MostRounds: 2) { Columns = ["age"], IsExact = true };
+
+        public Step? NextStep(State state) => state.Sums switch
+        {
+            0 => new SumStep("mean", job, new AgesFrom(0)),
+            1 => new SumStep("count", job, new AgesFrom(state.Find<Everybody>()!.MeanAge + settings.Margin)),
+            _ => null,
+        };
+
+        public State Fold(State state, OpenSum sum)
+        {
+            var patients = sum.Totals[0];
+            if (state.Sums == 0)
+                return state.With(new Everybody(patients, MeanAge: sum.Totals[1] / patients));
+            return state.With(new Older(patients));
+        }
+
+        public JobResult Finish(State state, JobResult result)
+        {
+            var share = state.Find<Older>()!.Patients / state.Find<Everybody>()!.Patients;
+            return result with { Terms = [new("older", share, null, null, null, null)] };
+        }
     }
 
-    public JobResult Finish(State state, JobResult result)
-    {
-        var share = state.Find<Older>()!.Patients / state.Find<Everybody>()!.Patients;
-        return result with { Terms = [new("older", share, null, null, null, null)] };
-    }
-
+    [Finding("everybody")]
     private sealed record Everybody(double Patients, double MeanAge);
 
+    [Finding("older")]
     private sealed record Older(double Patients);
 
     // The hospital's half: how many patients have at least this age, and the sum of their whole years.

@@ -1,6 +1,5 @@
 using System.Text;
 using FedActors.Analyses.Tables;
-using FedActors.Data;
 using FedActors.Data.Queries;
 
 namespace FedActors.TestKit;

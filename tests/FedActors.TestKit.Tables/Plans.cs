@@ -1,44 +1,72 @@
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.TestKit;
 
 /// <summary>Small jobs and made-up patients, the same ones for the same seed.</summary>
 public static class Plans
 {
-    public static JobPlan Small(
+    /// <summary>Runs only the rounds of training, for a job that leaves nothing open.</summary>
+    public static AnalysisFactory OnlyTraining { get; } = job => TrainingRounds.Alone(TrainKind.Bind(job));
+
+    /// <summary>A logistic regression of y on x0, x1 and so on. It leaves nothing open, and no hospital evaluates.
+    /// </summary>
+    public static SmallJob Small(
         int rounds = 3, int features = 4, long patients = 60, int minimum = 3, TimeSpan? deadline = null,
-        bool secure = false,
         Algorithm algorithm = Algorithm.FedAvg, int weightCap = 4096, int attempts = 1, double share = 0,
-        string[]? require = null,
-        double fraction = 1, int? batchSize = null, string[]? localLayers = null) => new(
-        "small", Seed: 7, patients,
-        new ModelPlan(ModelKind.LogisticRegression, [.. Enumerable.Range(0, features).Select(i => $"x{i}")]),
-        new TrainingPlan(algorithm, rounds, LocalSteps: 2, LearningRate: 0.5, batchSize, L2: 1)
+        string[]? require = null, double fraction = 1, int? batchSize = null, string name = "small")
+    {
+        var cohort = new CohortRules
         {
-            Server = new ServerPlan(Rate: 0.3, Momentum: 0.5, Beta1: 0.6, Beta2: 0.9, Tau: 0.01),
-            ProximalMu = 0.2,
-            LocalLayers = [.. localLayers ?? []],
-            Robust = algorithm.IsRobust() ? new RobustPlan(algorithm, Faulty: 1, null, null) : null,
-        },
-        new CohortRules(minimum, fraction, deadline ?? TimeSpan.FromSeconds(30),
-            [.. (require ?? []).Select(name => new HospitalId(name))], share, attempts),
-        new SecureAggregationPlan(secure, algorithm == Algorithm.Newton ? 64 : 32, Range: 8, weightCap,
-            deadline ?? TimeSpan.FromSeconds(30)),
-        new PrivacyPlan(PrivacyMode.Off),
-        new EvaluationPlan(Every: 2, Metric.Auroc));
+            Minimum = minimum,
+            Fraction = fraction,
+            Deadline = deadline ?? TimeSpan.FromSeconds(30),
+            Require = [.. (require ?? []).Select(hospital => new HospitalId(hospital)).Order()],
+            MinimumSampleShare = share,
+            Attempts = attempts,
+        };
+        var inputs = Enumerable.Range(0, features).Select(i => $"x{i}").ToList();
+        var numbers = inputs.Select(input => new DeclaredColumn(input, ColumnType.Number));
+        var settings = new JobSettings
+        {
+            Dataset = "small",
+            Patients = patients,
+            Dictionary = [.. numbers, new DeclaredColumn("y", ColumnType.Boolean)],
+            SecureAggregation = new SecureAggregationPlan { WeightCap = weightCap },
+        };
+        var train = new TrainSettings
+        {
+            Inputs = [.. inputs.Select(input => new InputSettings(input) { Centre = 0, Scale = 1 })],
+            Target = new TargetSettings { Column = "y" },
+            Training = new TrainingPlan(algorithm, rounds, LocalSteps: 2, LearningRate: 0.5, batchSize, L2: 1)
+            {
+                ServerLearningRate = 0.3,
+                Momentum = 0.5,
+                Beta1 = 0.6,
+                Beta2 = 0.9,
+                Tau = 0.01,
+                ProximalMu = 0.2,
+            },
+            Evaluation = new EvaluationPlan { Every = 2, ByHospitals = false, MinimumPatients = 1 },
+        };
+        var terms = new JobTerms(name, cohort) { Seed = 7, PhaseDeadline = cohort.Deadline };
+        return new SmallJob(terms, settings, train);
+    }
 
     /// <summary>A made-up hospital.</summary>
     public sealed record SampleSite(HospitalId Hospital, PatientTable Patients)
     {
-        /// <summary>This hospital in the form that its actors need.</summary>
-        public HospitalSite WithTrainer() => new(Hospital, new TabularTrainer(Patients));
+        /// <summary>The hospital's patients in the form that its machines need.</summary>
+        public IHospitalData ToData() => new TrainerData(new TabularTrainer(Patients));
     }
 
     public static SampleSite[] Sites(int hospitals = 5, int rows = 12, int features = 4, ulong seed = 1) =>
@@ -47,14 +75,14 @@ public static class Plans
 
     /// <summary>What a hospital adds to the first round's secure sum, before it is masked.</summary>
     /// <param name="hospitals">The number of hospitals in the round.</param>
-    public static byte[] Encoded(JobPlan plan, GlobalModel start, SampleSite site, int hospitals)
+    public static byte[] Encoded(TrainingJob job, GlobalModel start, SampleSite site, int hospitals)
     {
-        var model = ModelCatalog.Create(plan.Model);
-        var code = RoundCode.Choose(plan, round: 1, hospitals, plan.UpdateLength);
+        var model = ModelCatalog.Create(job.Model);
+        var code = TrainingCode.Choose(job, round: 1, hospitals);
         var values = new double[code.Values];
         var outcome = LocalTraining.Run(
-            plan.Training, plan.Patients, model, start.Parameters, site.Patients,
-            RoundSeed.Of(plan.Seed, site.Hospital, 1), values, new TrainingScratch());
+            job.Training, job.Patients, model, start.Parameters, site.Patients,
+            RoundSeed.Of(job.Job.Terms.Seed, site.Hospital, 1), values, new TrainingScratch());
         Assert.That(outcome.HasFailed, Is.False);
         var update = new byte[code.Bytes];
         code.WriteValues(0, values, site.Patients.Rows, update);

@@ -1,22 +1,23 @@
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.TestKit;
 
-/// <summary>Aborts a job after a number of sums. Until then, it has the states of the given analysis.</summary>
+/// <summary>Ends a job after a number of sums. Until then, it has the states of the given analysis.</summary>
 public sealed class StoppedAnalysis(IAnalysis analysis, int sums) : IAnalysis
 {
     public Disclosure Limits => analysis.Limits;
+
+    public IJobModel? Model => analysis.Model;
 
     public State Start(State before) => analysis.Start(before);
 
     public Step? NextStep(State state)
     {
         if (state.Sums == sums)
-            throw new FaultException(new Fault(HubFaults.JobAborted, "The test stops the job.", "", ""));
+            throw new FaultException(new Fault(JobFaults.JobFailed, "The test stops the job.", "", ""));
         return analysis.NextStep(state);
     }
 

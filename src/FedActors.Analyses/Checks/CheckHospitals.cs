@@ -1,10 +1,8 @@
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Checks;
@@ -14,7 +12,7 @@ namespace FedActors.Analyses.Checks;
 /// compares itself with the others, and adds 0 or 1 for each finding to a second sum. Every job on a table without
 /// noise has this part, after its <see cref="CountCohort"/>. It warns, and changes no number. See Checks.md.
 /// </summary>
-internal sealed class CheckHospitals(JobPlan job, CountCohort cohort) : IAnalysis
+internal sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalysis
 {
     public Disclosure Limits { get; } = new(MostRounds: 2)
     {
@@ -64,7 +62,9 @@ internal sealed class CheckHospitals(JobPlan job, CountCohort cohort) : IAnalysi
 
     private DataComparison Plan(State state) => new(cohort.Selection, cohort.Read(state), job.MinimumCount);
 
+    [Finding("pooled-moments")]
     private sealed record PooledMoments(double[] Numbers);
 
+    [Finding("raised-flags")]
     private sealed record RaisedFlags(double[] Hospitals);
 }

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Tables;
+using FedActors.Analyses.Questions;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Checks;

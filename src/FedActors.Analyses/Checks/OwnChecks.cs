@@ -1,6 +1,8 @@
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Checks;
 
@@ -12,9 +14,10 @@ public static class OwnChecks
     private const int EnoughPatients = 100;
 
     /// <summary>Tells the hospital which of the job's columns are empty or constant.</summary>
-    public static void Run(JobPlan job, JobPatients patients)
+    public static void Run(AnalysisRun job, JobPatients patients)
     {
-        var selection = new CountGroups(job).Cohort.Selection;
+        var selection = new Selection();
+        selection.Watch(new DataDictionary(job.Job.Dictionary), job.Limits.Columns);
         var records = selection.ListCandidates(patients);
         if (records.Count < EnoughPatients)
             return;

@@ -1,9 +1,7 @@
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Checks;
 
@@ -40,12 +38,12 @@ internal static class ScoreCheck
     }
 
     /// <param name="hospitals">The total of <see cref="Count"/>.</param>
-    public static JobResult Warn(JobResult result, double hospitals)
+    /// <param name="outcome">The name of the target; empty if the prediction has none.</param>
+    public static JobResult Warn(JobResult result, double hospitals, string outcome)
     {
         var code = CheckFaults.OutcomeContradicts.Code();
         if (hospitals == 0 || result.Warnings.Any(warning => warning.Code == code))
             return result;
-        var outcome = result.Plan is { } plan ? Preparation.Of(plan.Model).Target.Name : "";
         var subject = outcome.Length > 0 ? $"the outcome '{outcome}'" : "the outcome";
         return result.Warn(CheckFaults.OutcomeContradicts, Difference.Contradiction.Warn(hospitals, subject));
     }

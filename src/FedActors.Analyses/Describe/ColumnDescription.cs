@@ -34,7 +34,7 @@ public sealed record ColumnDescription(
 
     // Quantiles come from the histograms. All counts and shares come from the cross-table.
     internal static ColumnDescription Of(
-        Axis axis, ColumnSummary summary, ImmutableArray<long> records, ImmutableArray<long>[] recordsByTarget,
+        CountAxis axis, ColumnSummary summary, ImmutableArray<long> records, ImmutableArray<long>[] recordsByTarget,
         CrossTableLine all, CrossTableLine[] byTarget)
     {
         var column = new ColumnDescription(
@@ -73,7 +73,7 @@ public sealed record ColumnDescription(
 
     // One patient can be unusual in several groups. So if patients have several records, the cross-table counts the
     // patients below and above the usual values.
-    private static long UnusualOf(Axis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
+    private static long UnusualOf(CountAxis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
     {
         // The usual values can lie in several fine bins. So find the fullest range that is as wide as an equal bin.
         var (edges, width) = (axis.Edges, Histogram.BinWidth(1.001 * summary.Deviation));

@@ -36,7 +36,7 @@ internal sealed record ColumnHistogram(
             (counts, g) => Column.KnownByTarget[g] >= fewest ? Ask(Question.Axes[0], g, counts) : null);
         return [.. groups, Column.Known >= fewest ? Ask(null, 0, All) : null];
 
-        QuartileQuestion Ask(Axis? target, int group, ImmutableArray<long> counts) =>
+        QuartileQuestion Ask(CountAxis? target, int group, ImmutableArray<long> counts) =>
             new(target, group, QuartileQuestion.Refine(axis, counts), Column.Mean);
     }
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Describe;
@@ -8,16 +8,15 @@ namespace FedActors.Analyses.Describe;
 public static class CountingJob
 {
     /// <summary>The questions that count records in groups.</summary>
-    /// <param name="job">A statistics job with the columns that it describes.</param>
+    /// <param name="preparation">The columns that the job describes.</param>
     /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
     /// <param name="divides">Whether the target may divide the patients, into groups or along a survival curve.</param>
     /// <exception cref="FaultException">FA-2005: no time is above
     /// 0. FA-2007: the event is not yes or no.</exception>
-    public static Questionnaire Of(JobPlan job, ReadOnlySpan<double> sums, bool divides = true)
+    public static Questionnaire Of(Preparation preparation, ReadOnlySpan<double> sums, bool divides = true)
     {
         var (_, patients, records) = PatientsQuestion.Read(sums);
         var hasSeveralRecords = patients < records;
-        var preparation = Preparation.Of(job.Model);
         var summaries = PreparationStatistics.SummariesOf(preparation, sums);
         var target = divides ? TargetAxis(preparation.Target, summaries) : null;
         // A target that does not divide the patients into groups is described like an input.
@@ -41,7 +40,7 @@ public static class CountingJob
         if (divides && preparation.Target is { Time.Length: > 0 } survival)
             questions.Add(summaries[survival.Event] is { IsBinary: true, Known: > 0 } || patients == 0
                 ? new GroupsQuestion(
-                    [Axis.YesOrNo(survival.Event), Histogram.TimeAxis(survival.Time, summaries[survival.Time])])
+                    [CountAxis.YesOrNo(survival.Event), Histogram.TimeAxis(survival.Time, summaries[survival.Time])])
                 {
                     IsSurvival = hasSeveralRecords,
                 }
@@ -50,18 +49,18 @@ public static class CountingJob
         return new Questionnaire(questions.ToImmutable()) { Averaged = [.. numbers.Select(input => input.Column)] };
     }
 
-    private static Axis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
+    private static CountAxis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
         summaries.GetValueOrDefault(target.Column) switch
         {
-            { Words.Length: >= 2 and <= PatientStatistics.MostClasses } => Axis.OfWords(target.Column, target.Classes),
-            { IsBinary: true, Known: > 0 } => Axis.YesOrNo(target.Column),
+            { Words.Length: >= 2 and <= PatientStatistics.MostClasses } => CountAxis.OfWords(target.Column, target.Classes),
+            { IsBinary: true, Known: > 0 } => CountAxis.YesOrNo(target.Column),
             _ => null,
         };
 
-    private static Axis AxisOf(InputPlan input, ColumnSummary summary)
+    private static CountAxis AxisOf(InputPlan input, ColumnSummary summary)
     {
         if (input.Kind == ColumnKind.Category)
-            return new Axis(input, []);
-        return new Axis(input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : Histogram.EdgesOf(summary));
+            return new CountAxis(input, []);
+        return new CountAxis(input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : Histogram.EdgesOf(summary));
     }
 }

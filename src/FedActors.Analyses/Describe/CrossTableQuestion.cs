@@ -11,7 +11,7 @@ namespace FedActors.Analyses.Describe;
 internal sealed record CrossTableLine(ImmutableArray<long> Values, long Known, long Patients)
 {
     /// <summary>The line of patients who have one record each.</summary>
-    /// <param name="records">The records in each group of an <see cref="Axis"/>.</param>
+    /// <param name="records">The records in each group of an <see cref="CountAxis"/>.</param>
     public static CrossTableLine Of(ImmutableArray<long> records) =>
         new(records[..^1], records[..^1].Sum(), records.Sum());
 }
@@ -22,7 +22,7 @@ internal sealed record CrossTableLine(ImmutableArray<long> Values, long Known, l
 /// </summary>
 /// <param name="Target">Divides the records into groups; null if there are no groups.</param>
 /// <param name="Column">Words, or numbers with one or two edges.</param>
-public sealed record CrossTableQuestion(Axis? Target, Axis Column) : Question
+public sealed record CrossTableQuestion(CountAxis? Target, CountAxis Column) : Question
 {
     // One line for each group of the target, then one for all patients.
     private int Lines => (Target?.Groups ?? 0) + 1;

@@ -15,11 +15,6 @@ public static class DescribeFaults
     /// <remedy>Choose another folder with <c>--out</c>, or start over with <c>--fresh</c>.</remedy>
     public static readonly FaultNumber ResultUnreadable = new(3007, ExitCode.BadInput);
 
-    /// <summary>A warning in a result. The noise is larger than the updates, or epsilon relies on the hospitals' own
-    /// program.</summary>
-    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [privacy.md](privacy.md).</remedy>
-    public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
-
     /// <summary>A warning in a description. Patients have several records, or are in several groups, or are not
     /// counted.</summary>
     /// <remedy>Put the caveat below your table. Or let the query return one row for each patient.</remedy>

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Describe;
 
@@ -13,28 +12,31 @@ namespace FedActors.Analyses.Describe;
 /// follow from them. The third gives the moments and the quartiles of each group. With noise, the ranges are public,
 /// and there is only the second sum.
 /// </summary>
-/// <param name="allowedIn">The job without its small groups.</param>
-public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn) : IAnalysis
+public sealed class DescribePatients(JobInputs inputs) : IAnalysis
 {
-    public const string Name = JobPlan.Describe;
-
     private const string Histograms = "counts of patients for each value or range of a column, also by outcome";
 
     public Disclosure Limits => new(HasNoise ? 1 : 3)
     {
+        Work = ["describes the patients in a table"],
+        Noise = HasNoise ? [NoisyStep.Noise!] : [],
         Sums = HasNoise ? [$"{Histograms}, with noise"] : [PreparationStatistics.Sums, Histograms],
-        MostCells = PublishedStatistics.CountMostCells(Preparation.Of(job.Model)),
+        MostCells = PublishedStatistics.CountMostCells(inputs.Preparation),
         IsExact = !HasNoise,
     };
 
-    private bool HasNoise => job.Privacy.Mode != PrivacyMode.Off;
+    private JobContext Job => inputs.Job;
+
+    private bool HasNoise => Job.HasNoise;
+
+    private SumStep NoisyStep => field ??= PlanNoisyCounts();
 
     public Step? NextStep(State state)
     {
         if (state.Find<Counts>() is not null)
             return HasNoise || state.Find<Quartiles>() is not null ? null : PlanQuartiles(state);
         if (!HasNoise && state.Sums == 0)
-            return new SumStep("summarise", job, PreparationStatistics.Before(allowedIn(state)));
+            return new SumStep("summarise", Job, PreparationStatistics.Before(FindAllowed(state)));
         return PlanCounts(state);
     }
 
@@ -50,40 +52,47 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
     public JobResult Finish(State state, JobResult result)
     {
         var step = PlanCounts(state);
-        var noise = HasNoise ? JobPrivacy.LeastNoise(step.Plan) : 0;
+        var noise = HasNoise ? step.Noise!.ComputeDeviation(Job.Cohort.Minimum) : 0;
         var questions = ((Questionnaire)step.Question).Questions;
         var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
         var allowed = state.Find<AllowedGroups>();
         statistics = statistics with { Excluded = allowed?.Excluded ?? 0 };
         var shown = statistics.WithoutSmallCounts(result.MinimumCount);
         if (allowed is not null)
-            shown = HiddenGroups.AddTo(shown, job, allowed);
-        return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), result with { Plan = step.Plan });
+            shown = HiddenGroups.AddTo(shown, inputs, allowed);
+        return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), inputs.Preparation.Target, result);
     }
+
+    // The columns without their small groups.
+    private JobInputs FindAllowed(State state) =>
+        inputs with { Preparation = state.Find<AllowedGroups>()!.Preparation };
 
     private SumStep PlanCounts(State state)
     {
-        if (!HasNoise)
-        {
-            var moments = state.Find<Moments>()!.Totals.AsSpan();
-            var divides = !state.Find<AllowedGroups>()!.HasSmallOutcome;
-            return new SumStep("count", job, CountingJob.Of(allowedIn(state), moments, divides));
-        }
+        if (HasNoise)
+            return NoisyStep;
+        var moments = state.Find<Moments>()!.Totals.AsSpan();
+        var allowed = state.Find<AllowedGroups>()!;
+        return new SumStep("count", Job, CountingJob.Of(allowed.Preparation, moments, !allowed.HasSmallOutcome));
+    }
+
+    private SumStep PlanNoisyCounts()
+    {
         // A patient adds 1 to each question.
-        var counts = NoisyStatistics.Plan(job);
-        var privacy = job.Privacy with { Clip = Math.Sqrt(counts.Questions.Length) };
-        return new SumStep("count", job with { Privacy = privacy }, counts);
+        var counts = NoisyStatistics.Plan(inputs.Preparation);
+        var privacy = Job.Privacy with { Clip = Math.Sqrt(counts.Questions.Length) };
+        return new SumStep("count", Job.With(privacy), counts);
     }
 
     // Null if no column of numbers has enough patients.
     private SumStep? PlanQuartiles(State state)
     {
-        var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(job.MinimumCount))
+        var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(Job.MinimumCount))
             .OfType<Question>().ToList();
-        var described = new PatientsQuestion(Preparation.Of(allowedIn(state).Model), AlsoTests: true);
+        var described = new PatientsQuestion(FindAllowed(state).Preparation, AlsoTests: true);
         var counts = (Questionnaire)PlanCounts(state).Question;
         var quartiles = new Questionnaire([described, .. lines]) { Averaged = counts.Averaged };
-        return lines.Count == 0 ? null : new SumStep("quartiles", job, quartiles);
+        return lines.Count == 0 ? null : new SumStep("quartiles", Job, quartiles);
     }
 
     private List<RefinedColumn> ReadQuartiles(State state)
@@ -95,7 +104,7 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         foreach (var histogram in ListHistograms(state))
         {
             var summaries = new List<NumberSummary?>();
-            foreach (var question in histogram.PlanQuartiles(job.MinimumCount))
+            foreach (var question in histogram.PlanQuartiles(Job.MinimumCount))
             {
                 summaries.Add(question?.Read(totals.AsSpan()[at..]));
                 at += question?.Length ?? 0;
@@ -112,9 +121,12 @@ public sealed class DescribePatients(JobPlan job, Func<State, JobPlan> allowedIn
         return ColumnHistogram.List(questions, totals, PatientStatistics.Of(questions, totals.AsSpan()));
     }
 
+    [Finding("described-quartiles")]
     private sealed record Quartiles(ImmutableArray<double> Totals);
 
+    [Finding("described-moments")]
     private sealed record Moments(ImmutableArray<double> Totals);
 
+    [Finding("described-counts")]
     private sealed record Counts(ImmutableArray<double> Totals);
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Describe;
 
@@ -8,16 +8,16 @@ namespace FedActors.Analyses.Describe;
 /// <param name="Input">The column. The groups of a category are its values, then all others.</param>
 /// <param name="Edges">The groups of a number: below the first edge, between two edges, and from the last one
 /// on.</param>
-public sealed record Axis(InputPlan Input, ImmutableArray<double> Edges)
+public sealed record CountAxis(InputPlan Input, ImmutableArray<double> Edges)
 {
     /// <summary>The number of groups. The last one holds the records without a value.</summary>
     public int Groups => (Edges.IsDefaultOrEmpty ? Input.Values.Length : Edges.Length) + 2;
 
     /// <summary>Numbers below 0 or above 1 count as missing. So a column of 1 and 2 is not yes for everybody.</summary>
-    internal static Axis YesOrNo(string column) =>
+    internal static CountAxis YesOrNo(string column) =>
         new(new InputPlan(column) { Kind = ColumnKind.Number, Minimum = 0, Maximum = 1 }, [0.5]);
 
-    internal static Axis OfWords(string column, ImmutableArray<string> words) =>
+    internal static CountAxis OfWords(string column, ImmutableArray<string> words) =>
         new(new InputPlan(column) { Kind = ColumnKind.Category, Values = words }, []);
 
     internal int GroupOf(Column column, int row)
@@ -42,7 +42,7 @@ public sealed record Axis(InputPlan Input, ImmutableArray<double> Edges)
 /// an event give a survival curve.
 /// </summary>
 /// <param name="Axes">At least one. The groups of the last column change first in the answer.</param>
-public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
+public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
 {
     /// <summary>Whether the counts get noise. A cell then need not be whole.</summary>
     public bool IsNoisy { get; init; }
@@ -57,7 +57,7 @@ public sealed record GroupsQuestion(ImmutableArray<Axis> Axes) : Question
 
     internal override IEnumerable<string> Columns => Axes.Select(axis => axis.Input.Column);
 
-    internal override (InputPlan Input, Axis? By)? Subject =>
+    internal override (InputPlan Input, CountAxis? By)? Subject =>
         IsSurvival ? null : (Axes[^1].Input, Axes.Length > 1 ? Axes[0] : null);
 
     public override void Count(Records records, Span<double> into)

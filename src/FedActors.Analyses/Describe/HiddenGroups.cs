@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 
@@ -13,11 +13,11 @@ internal static class HiddenGroups
 
     /// <param name="shown">Without small counts.</param>
     /// <param name="job">As it was submitted.</param>
-    public static PatientStatistics AddTo(PatientStatistics shown, JobPlan job, AllowedGroups allowed)
+    public static PatientStatistics AddTo(PatientStatistics shown, JobInputs job, AllowedGroups allowed)
     {
-        var (inputs, target) = Preparation.Of(job.Model);
+        var (inputs, target) = job.Preparation;
         var hidden = allowed.Hidden.ToDictionary(column => column.Column);
-        var dictionary = new DataDictionary(job.Dictionary);
+        var dictionary = new DataDictionary(job.Job.Dictionary);
         // The target comes first if it is described like an input.
         var columns = shown.Columns.Where(column => !inputs.Any(input => input.Column == column.Column)).ToList();
         foreach (var input in inputs)

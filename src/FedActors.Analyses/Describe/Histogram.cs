@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 
 //  Histograms of the numbers of all hospitals
@@ -54,7 +54,7 @@ internal static class Histogram
     public static ImmutableArray<double> UsualOf(ColumnSummary summary) =>
         [summary.Mean - summary.Deviation, Math.BitIncrement(summary.Mean + summary.Deviation)];
 
-    public static Axis TimeAxis(string column, ColumnSummary summary)
+    public static CountAxis TimeAxis(string column, ColumnSummary summary)
     {
         var last = summary.Mean + HalfWidth * summary.Deviation;
         if (!(last > 0) && summary.Known > 0)
@@ -69,19 +69,19 @@ internal static class Histogram
             ? WholeNumbers(0, Math.Floor(last))
             : Visits.SelectMany(days => Enumerable.Range(1, MostVisits)
                 .Select(visit => Math.Round(visit * days, MidpointRounding.AwayFromZero))).Where(day => day <= last);
-        return new Axis(new InputPlan(column) { Kind = ColumnKind.Number },
+        return new CountAxis(new InputPlan(column) { Kind = ColumnKind.Number },
             [.. edges.Concat(BinsOf(moments.Append(0))).Distinct().Order()]);
     }
 
     public static ImmutableArray<long> SumOf(ImmutableArray<long>[] rows) =>
         [.. rows[0].Select((_, group) => rows.Sum(row => row[group]))];
 
-    public static ImmutableArray<double> QuantilesOf(Axis axis, ImmutableArray<long> counts) =>
+    public static ImmutableArray<double> QuantilesOf(CountAxis axis, ImmutableArray<long> counts) =>
         [.. ((double[])[.05, .25, .5, .75, .95]).Select(share => Quantile(axis, counts, share))];
 
     // Within a bin, the values are taken to be spread evenly. If nearly all values share a wide bin, a few others lie
     // so far away that the bins are too wide. Then nobody knows the quantile.
-    public static double Quantile(Axis axis, ImmutableArray<long> counts, double share)
+    public static double Quantile(CountAxis axis, ImmutableArray<long> counts, double share)
     {
         var known = counts[..^1];
         var (wanted, below) = (share * known.Sum(), 0L);

@@ -11,8 +11,8 @@
 //            group is left out if the noise makes it unreliable.
 
 using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Describe;
@@ -26,18 +26,17 @@ internal static class NoisyStatistics
     private const int EnoughAtRisk = 20;
 
     /// <summary>The questions that count patients in the groups that the inputs name.</summary>
-    public static Questionnaire Plan(JobPlan job)
+    public static Questionnaire Plan(Preparation preparation)
     {
-        var preparation = Preparation.Of(job.Model);
         var survival = preparation.Target;
         var target = preparation.Target switch
         {
             { Column: "" } => null,
-            { Classes.IsEmpty: true } binary => Axis.YesOrNo(binary.Column),
-            var classes => Axis.OfWords(classes.Column, classes.Classes),
+            { Classes.IsEmpty: true } binary => CountAxis.YesOrNo(binary.Column),
+            var classes => CountAxis.OfWords(classes.Column, classes.Classes),
         };
         ImmutableArray<Question> questions = [.. preparation.Inputs.Select(input => new GroupsQuestion(
-            input.Column == survival.Time ? [Axis.YesOrNo(survival.Event), TimeAxisOf(input)]
+            input.Column == survival.Time ? [CountAxis.YesOrNo(survival.Event), TimeAxisOf(input)]
             : target is null ? [AxisOf(input)]
             : [target, AxisOf(input)])
         {
@@ -135,20 +134,20 @@ internal static class NoisyStatistics
     }
 
     // An interval includes its end, so that the curve at 1 year includes the events at 1 year.
-    private static Axis TimeAxisOf(InputPlan input) => AxisOf(input) is var axis && axis.Edges.IsEmpty
+    private static CountAxis TimeAxisOf(InputPlan input) => AxisOf(input) is var axis && axis.Edges.IsEmpty
         ? axis
-        : new Axis(
+        : new CountAxis(
             axis.Input with { Maximum = null }, [axis.Edges[0], .. axis.Edges.Skip(1).Select(Math.BitIncrement)]);
 
-    private static Axis AxisOf(InputPlan input) => input.Values.IsEmpty
-        ? new Axis(input with { Kind = ColumnKind.Number, Transform = Transform.None },
+    private static CountAxis AxisOf(InputPlan input) => input.Values.IsEmpty
+        ? new CountAxis(input with { Kind = ColumnKind.Number, Transform = Transform.None },
             [.. Enumerable.Range(0, Parts + 1).Select(k =>
                 input.Minimum!.Value + (input.Maximum!.Value - input.Minimum.Value) * k / Parts)])
-        : new Axis(input with { Kind = ColumnKind.Category }, []);
+        : new CountAxis(input with { Kind = ColumnKind.Category }, []);
 
     // noise: the deviation of one of the counts in noisy.
     private static ColumnDescription Describe(
-        Axis axis, ImmutableArray<long> noisy, ImmutableArray<long>[] by, double noise)
+        CountAxis axis, ImmutableArray<long> noisy, ImmutableArray<long>[] by, double noise)
     {
         var (known, missing) = (Math.Max(0, noisy[..^1].Sum()), Math.Max(0, noisy[^1]));
         if (axis.Edges.IsDefaultOrEmpty)

@@ -1,5 +1,5 @@
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Describe;
 
@@ -8,7 +8,7 @@ internal static class PatientMeans
 {
     /// <summary>One record of each patient in each group. It has the mean of the patient's values there.</summary>
     /// <param name="by">Divides the records into groups; null for one group.</param>
-    public static Records Average(Records records, InputPlan input, Axis? by)
+    public static Records Average(Records records, InputPlan input, CountAxis? by)
     {
         var table = records.Table;
         var column = table.Find(input.Column)!;

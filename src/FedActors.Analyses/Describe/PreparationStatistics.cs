@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
-using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
 //  What the statistics before round 1 decide
@@ -20,7 +19,7 @@ namespace FedActors.Analyses.Describe;
 /// <summary>Asks for the statistics that a job's inputs need, and completes the job with them.</summary>
 public static class PreparationStatistics
 {
-    /// <inheritdoc cref="Core.Studies.Disclosure.Sums"/>
+    /// <inheritdoc cref="Disclosure.Sums"/>
     internal const string Sums = "sums and sums of squares of each column";
 
     // Numbers that differ by less than this share of their size are the same number with rounding errors.
@@ -31,10 +30,10 @@ public static class PreparationStatistics
 
     /// <summary>The questions that describe the columns of this job.</summary>
     /// <param name="job">Leaves something open.</param>
-    public static Questionnaire Before(JobPlan job)
+    public static Questionnaire Before(JobInputs job)
     {
-        var preparation = Preparation.Of(job.Model);
-        var patients = new PatientsQuestion(preparation, AlsoTests: job.Model.Kind == ModelKind.None);
+        var preparation = job.Preparation;
+        var patients = new PatientsQuestion(preparation, AlsoTests: job.Use == InputUse.Description);
         var gaps = patients.AlsoTests ? [] : preparation.Inputs
             .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
         return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps]);
@@ -54,24 +53,24 @@ public static class PreparationStatistics
         return summaries;
     }
 
-    /// <summary>The job with everything decided.</summary>
+    /// <summary>The inputs and the target with everything decided.</summary>
     /// <param name="sums">The result of <see cref="Before"/>.</param>
-    /// <param name="notes">Receives one sentence for each column that is left out.</param>
     /// <exception cref="FaultException">FA-2005, FA-2012: the target or the inputs cannot be used.</exception>
-    public static JobPlan Complete(JobPlan job, ReadOnlySpan<double> sums, ICollection<string>? notes = null)
+    public static PreparedInputs Complete(JobInputs job, ReadOnlySpan<double> sums)
     {
-        var preparation = Preparation.Of(job.Model);
+        var notes = new List<string>();
+        var preparation = job.Preparation;
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(preparation, sums);
         var target = TargetOf(preparation.Target, summaries);
-        if (target.Kind == OutcomeKind.Binary && job.Privacy.Mode == PrivacyMode.Off)
-            target = target with { Share = ModelEvaluation.ThresholdFor(summaries[target.Column].Mean) };
+        if (target.Kind == OutcomeKind.Binary)
+            target = target with { Share = Metric.ChooseThreshold(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
         var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
         var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
-                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.MinimumCount, notes))
+                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.Job.MinimumCount, notes))
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
@@ -85,29 +84,10 @@ public static class PreparationStatistics
         var numbers = preparation.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category);
         if (!numbers.IsEmpty && numbers.All(input => input.IsDecided))
             inputs = [.. inputs.Select(input => input with { Shares = [] })];
-        var counted = job.Privacy.Mode == PrivacyMode.Off ? rows : patients;
-        job = job with
-        {
-            Patients = job.Patients > 0 ? job.Patients : counted,
-            DistinctPatients = patients < counted ? patients : 0,
-        };
-        return job.With(new Preparation(inputs, target));
+        return new PreparedInputs(new Preparation(inputs, target), patients, rows, [.. notes]);
     }
 
     private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
-
-    /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
-    /// <param name="records">The hospital's training records.</param>
-    public static IEnumerable<string> Suspicions(Preparation preparation, Records records)
-    {
-        var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
-        return from input in preparation.Inputs
-               let column = records.Table.Find(input.Column)!
-               let why = ColumnChecks.Suspicion(column, preparation.Target, records.Table, rows, firstRows)
-                   ?? ColumnChecks.NearCopy(column, preparation.Target, records.Table, rows)
-               where why is not null
-               select $"'{input.Column}' {why}. Ask the researchers whether the job needs it.";
-    }
 
     // The target is summarised like an input.
     internal static IEnumerable<ColumnQuestion> ColumnsOf(Preparation preparation)
@@ -126,7 +106,7 @@ public static class PreparationStatistics
 
     // gaps: the patients who lack the input in at least one record.
     private static InputPlan? InputOf(
-        InputPlan input, ColumnSummary summary, long gaps, int minimumCount, ICollection<string>? notes)
+        InputPlan input, ColumnSummary summary, long gaps, int minimumCount, List<string> notes)
     {
         if (ExplainUseless(input, summary, gaps) is var (why, advice))
         {
@@ -135,7 +115,7 @@ public static class PreparationStatistics
                 throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                     $"The job lists '{input.Column}', but this column {why}.", "job.inputs",
                     $"Remove it from the inputs, or correct the query.{advice}"));
-            notes?.Add($"'{input.Column}' {why}. It is not an input.{advice}");
+            notes.Add($"'{input.Column}' {why}. It is not an input.{advice}");
             return null;
         }
         input = input with
@@ -223,3 +203,10 @@ public static class PreparationStatistics
         };
     }
 }
+
+/// <summary>What the statistics before a training have decided.</summary>
+/// <param name="Patients">Those who train.</param>
+/// <param name="Rows">The rows of these patients.</param>
+/// <param name="Notes">One sentence for each column that is left out.</param>
+[Finding("prepared-inputs")]
+public sealed record PreparedInputs(Preparation Preparation, long Patients, long Rows, ImmutableArray<string> Notes);

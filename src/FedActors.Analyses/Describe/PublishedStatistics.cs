@@ -2,11 +2,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Describe;
 
@@ -16,12 +13,13 @@ public static class PublishedStatistics
     private static readonly JsonSerializerOptions Json = new(ResultJson.Compact) { Converters = { new CountOrNull() } };
 
     public static JobResult Add(PatientStatistics statistics, JobResult result) =>
-        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), [], result);
+        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), [], new TargetPlan(), result);
 
     /// <param name="shown">The statistics without their small counts.</param>
     /// <param name="refined">Empty with noise.</param>
     internal static JobResult Add(
-        PatientStatistics statistics, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined, JobResult result)
+        PatientStatistics statistics, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined,
+        TargetPlan target, JobResult result)
     {
         shown = TableOne.Refine(shown, refined);
         LeftOutPatients[] leftOut =
@@ -32,7 +30,7 @@ public static class PublishedStatistics
         var events = statistics.Positives ?? statistics.Survival?.Events;
         var patients = new SmallCounts(result.MinimumCount).Publish(statistics.Patients, 0, events, leftOut);
         patients = patients with { Hospitals = result.Patients?.Hospitals };
-        if (result.Plan is { Privacy.Mode: not PrivacyMode.Off })
+        if (statistics.Noise > 0)
             patients = patients with { Total = double.NaN, HeldOut = double.NaN, Noise = statistics.Noise };
         result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
         result = new TableOne(statistics, shown, refined, result.MinimumCount).AddTo(result);
@@ -40,7 +38,7 @@ public static class PublishedStatistics
         {
             var points = curve.Times.Select(double[] (time, k) => [time, curve.Survival[k], curve.AtRisk[k]]);
             result = result.Add(new ResultCurve("survival", ["time", "survival", "atRisk"], [.. points]));
-            if (result.Plan is { } plan && Preparation.Of(plan.Model).Target.Start is { } start)
+            if (target.Start is { } start)
                 result = result.Warn(AnalysisFaults.EntryTimesMissing, "The survival curve ignores the entry times in "
                     + $"'{start}'. If patients enter late, it is too high. A Cox regression uses the entry times.");
         }

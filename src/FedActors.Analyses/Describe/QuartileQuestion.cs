@@ -5,9 +5,9 @@
 //            which is a hundredth of a standard deviation near the mean. The result states the bound.
 
 using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Describe;
 
@@ -22,7 +22,7 @@ internal sealed record NumberSummary(
 /// <param name="Target">Divides the records into groups; null to count all of them.</param>
 /// <param name="Group">The place of the group in <paramref name="Target"/>.</param>
 /// <param name="Centre">Near the mean.</param>
-internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, double Centre) : Question
+internal sealed record QuartileQuestion(CountAxis? Target, int Group, CountAxis Column, double Centre) : Question
 {
     private const int MostParts = 100;
 
@@ -34,11 +34,11 @@ internal sealed record QuartileQuestion(Axis? Target, int Group, Axis Column, do
 
     internal override IEnumerable<string> Columns => [Column.Input.Column];
 
-    internal override (InputPlan Input, Axis? By)? Subject => (Column.Input, Target);
+    internal override (InputPlan Input, CountAxis? By)? Subject => (Column.Input, Target);
 
     /// <summary>An axis that divides the bins of the quartiles further.</summary>
     /// <param name="counts">The group's records in each bin of the axis, without the missing ones.</param>
-    public static Axis Refine(Axis axis, ImmutableArray<long> counts)
+    public static CountAxis Refine(CountAxis axis, ImmutableArray<long> counts)
     {
         var ranks = Shares.Select(share => share * (counts.Sum() - 1)).SelectMany(ListNeighbours);
         var bins = ranks.Select(rank => FindBin([.. counts.Select(count => (double)count)], rank).Bin).Distinct();

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json.Serialization;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Describe;
 
@@ -26,7 +26,7 @@ public abstract record Question
     internal abstract IEnumerable<string> Columns { get; }
 
     /// <summary>The column that the question describes, and what divides its records; null if there is none.</summary>
-    internal virtual (InputPlan Input, Axis? By)? Subject => null;
+    internal virtual (InputPlan Input, CountAxis? By)? Subject => null;
 
     /// <summary>Counts a hospital's patients.</summary>
     /// <param name="records">The patients that count.</param>
@@ -122,7 +122,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
 
     internal override IEnumerable<string> Columns => [Input.Column];
 
-    internal override (InputPlan Input, Axis? By)? Subject => (Input, null);
+    internal override (InputPlan Input, CountAxis? By)? Subject => (Input, null);
 
     public override void Count(Records records, Span<double> into)
     {

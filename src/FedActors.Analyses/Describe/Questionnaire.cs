@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;

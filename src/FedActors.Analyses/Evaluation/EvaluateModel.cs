@@ -1,12 +1,12 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Survival;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;
 
@@ -15,8 +15,8 @@ namespace FedActors.Analyses.Evaluation;
 /// held-out patients, or the training patients if nobody is held out. <see cref="TabulatePatients"/> must come
 /// first.
 /// </summary>
-/// <param name="planIn">The job with its inputs decided.</param>
-public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
 {
     internal const string TestedOnTraining = "The hospitals' own test uses training patients, so it looks too good.";
 
@@ -26,29 +26,30 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
     };
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds && FindObstacle(state) is null
-        ? new SumStep("evaluate", planIn(state), Ask(state))
+        ? jobIn(state).Ask("evaluate", Ask(state))
         : null;
 
     public State Fold(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
 
     public JobResult Finish(State state, JobResult result)
     {
-        var plan = planIn(state);
-        if (plan.Evaluation.Horizon is { } time && state.Find<Baseline>() is { } baseline && time > baseline.Horizon)
+        var job = jobIn(state);
+        if (job.Evaluation.Horizon is { } time && state.Find<Baseline>() is { } baseline && time > baseline.Horizon)
             result = result.Warn(AnalysisFaults.ModelDoubtful, baseline.ExplainShorterHorizon(time));
         if (FindObstacle(state) is { } obstacle)
-            return result.Warn(AnalysisFaults.NotEvaluated, $"The hospitals did not test {NameTested(plan)}. {obstacle}");
+            return result.Warn(AnalysisFaults.NotEvaluated, $"The hospitals did not test {NameTested(job)}. {obstacle}");
         var sums = state.Find<TestSums>()!;
         var usesHeldOut = state.Find<TrainingCohort>()!.HeldOut > 0;
         result = Ask(state).Test.Publish(sums.Histogram, sums.Measures!, result);
         if (result.Metrics is not { } metrics)
             return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals' test has no metrics, because fewer than "
-                + $"{plan.MinimumCount} test patients have one of the outcomes. Hold out more patients, or none.");
-        result = result with { Evaluation = new TestedPatients(usesHeldOut, sums.Patients) };
+                + $"{job.Job.MinimumCount} test patients have one of the outcomes. Hold out more patients, or none.");
+        result = result.WithEvaluation(new TestedPatients(usesHeldOut, sums.Patients));
         if (!usesHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
-        result = ScoreCheck.Warn(result, sums.Contradictions);
-        return WarnOfBias(WarnOfOtherOutcomes(result, sums), metrics, sums.Patients);
+        result = ScoreCheck.Warn(result, sums.Contradictions, job.Model.Preparation.Target.Name);
+        result = WarnOfBias(WarnOfOtherOutcomes(result, sums), metrics, sums.Patients);
+        return WarnOfReversedRanks(result);
     }
 
     internal static JobResult WarnOfOtherOutcomes(JobResult result, TestSums sums) => sums.OtherOutcomes == 0
@@ -56,30 +57,40 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
         : result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the program sent are not the values of the target, "
             + $"at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
 
-    /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
-    internal static string? FindObstacle(JobPlan plan)
+    internal static JobResult WarnOfReversedRanks(JobResult result)
     {
-        if (!plan.Evaluation.ByHospitals)
-            return "The job has evaluation.by-hospitals = off.";
-        if (!plan.Training.LocalLayers.IsEmpty)
-            return "Each hospital has its own layers, so there is no single model.";
-        return plan.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+        var metrics = result.Metrics;
+        var ofAuroc = metrics?.AurocInterval ?? metrics?.MacroAurocInterval;
+        if ((ofAuroc ?? metrics?.CIndexInterval) is not { High: < 0.5 })
+            return result;
+        var name = ofAuroc is null ? "C-index" : "AUROC";
+        return result.Warn(AnalysisFaults.ModelDoubtful, $"The whole interval of the {name} lies below 0.5, so the "
+            + "predictions rank the patients worse than chance. Check which value of the outcome is the event, the "
+            + "sign of the prediction, and the coding of the inputs.");
     }
 
-    /// <inheritdoc cref="FindObstacle(JobPlan)"/>
-    internal static string? FindObstacle(JobPlan plan, State state)
+    /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
+    internal static string? FindObstacle(TrainingJob job)
+    {
+        if (!job.Evaluation.ByHospitals)
+            return "The job has evaluation.by-hospitals = off.";
+        return job.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+    }
+
+    /// <inheritdoc cref="FindObstacle(TrainingJob)"/>
+    internal static string? FindObstacle(TrainingJob job, State state)
     {
         if (state.Find<AllowedGroups>() is not { HasSmallTest: true })
-            return FindObstacle(plan);
-        return $"They have fewer than {plan.MinimumCount} test patients, or fewer than {plan.MinimumCount} "
+            return FindObstacle(job);
+        return $"They have fewer than {job.Job.MinimumCount} test patients, or fewer than {job.Job.MinimumCount} "
             + "test patients have one of the outcomes. Hold out more patients, or none.";
     }
 
     internal static string DescribeFailures(double hospitals) =>
         $"Hospitals that could not apply it: {hospitals}. The training diverged, or a program failed.";
 
-    private static string NameTested(JobPlan plan) =>
-        plan.Evaluation.Metrics.IsEmpty ? "the final model" : "the final model against the target";
+    private static string NameTested(TrainingJob job) =>
+        job.Evaluation.Metrics.IsEmpty ? "the final model" : "the final model against the target";
 
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
     /// <param name="blur">How far noise and ranges of risk can move the two risks apart; 0 for exact sums.</param>
@@ -97,26 +108,26 @@ public sealed class EvaluateModel(Func<State, JobPlan> planIn) : IAnalysis
 
     private string? FindObstacle(State state)
     {
-        var plan = planIn(state);
+        var job = jobIn(state);
         var cohort = state.Find<TrainingCohort>()!;
         var sums = state.Find<TestSums>();
-        if (FindObstacle(plan, state) is { } obstacle)
+        if (FindObstacle(job, state) is { } obstacle)
             return obstacle;
         if (sums?.Failures > 0)
             return DescribeFailures(sums.Failures);
-        if (plan.Model.Kind == ModelKind.External && (cohort.HeldOut == 0 || sums?.Patients == 0))
+        if (job.Model.Kind == ModelKind.External && (cohort.HeldOut == 0 || sums?.Patients == 0))
             return "No program sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
-        var fewest = FederatedEvaluation.FindFewestPatients(plan);
+        var fewest = FederatedEvaluation.FindFewestPatients(job);
         return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;
     }
 
     private TestQuestion Ask(State state)
     {
-        var plan = planIn(state);
+        var job = jobIn(state);
         var cohort = state.Find<TrainingCohort>()!;
-        var test = ModelTest.Create(plan, cohort.Outcome, cohort.Threshold);
-        var predictor = FinalPredictions.CreatePredictor(plan, state.Weights, usesHeldOut: cohort.HeldOut > 0);
+        var test = ModelTest.Create(job, cohort.Outcome, cohort.Threshold);
+        var predictor = FinalPredictions.CreatePredictor(job, state.Weights, usesHeldOut: cohort.HeldOut > 0);
         return new TestQuestion(predictor, test, state.Find<TestSums>()?.Histogram);
     }
 }

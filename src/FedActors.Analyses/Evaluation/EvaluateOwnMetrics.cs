@@ -1,11 +1,10 @@
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Numerics;
 
@@ -13,17 +12,17 @@ namespace FedActors.Analyses.Evaluation;
 
 /// <summary>One sum without noise gives the metrics that the job declares, for the final model. The hospitals' program
 /// computes them for its held-out patients.</summary>
-/// <param name="planIn">The job with its inputs decided.</param>
-public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class EvaluateOwnMetrics(Func<State, TrainingJob> jobIn) : IAnalysis
 {
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
 
     public Step? NextStep(State state)
     {
-        var plan = planIn(state);
-        if (state.Sums > 0 || EvaluateModel.FindObstacle(plan, state) is not null)
+        var job = jobIn(state);
+        if (state.Sums > 0 || EvaluateModel.FindObstacle(job, state) is not null)
             return null;
-        return new SumStep("evaluate", plan, new OwnMetricsQuestion(plan, state.Weights));
+        return job.Ask("evaluate", new OwnMetricsQuestion(job, state.Weights));
     }
 
     public State Fold(State state, OpenSum sum) =>
@@ -31,14 +30,14 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        var plan = planIn(state);
+        var job = jobIn(state);
         var totals = state.Find<OwnMetricTotals>();
         var obstacle = totals?.Failures > 0 ? EvaluateModel.DescribeFailures(totals.Failures) : null;
         if (totals is null || obstacle is not null)
             return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals did not compute the job's own metrics for the "
-                + $"final model. {obstacle ?? EvaluateModel.FindObstacle(plan, state)}");
-        var fewest = FederatedEvaluation.FindFewestPatients(plan);
-        foreach (var sums in FederatedEvaluation.ReadOwn(plan, totals.Counts))
+                + $"final model. {obstacle ?? EvaluateModel.FindObstacle(job, state)}");
+        var fewest = FederatedEvaluation.FindFewestPatients(job);
+        foreach (var sums in FederatedEvaluation.ReadOwn(job, totals.Counts))
             result = Publish(sums, fewest, result);
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
@@ -65,28 +64,26 @@ public sealed class EvaluateOwnMetrics(Func<State, JobPlan> planIn) : IAnalysis
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
         var metrics = result.Metrics ?? new TestedMetrics { N = sums.Tested };
-        return result with
-        {
-            Metrics = metrics with { Own = metrics.Own.Add(own) },
-            Evaluation = result.Evaluation ?? new TestedPatients(HeldOut: true, sums.Tested),
-        };
+        var tested = result.Evaluation ?? new TestedPatients(HeldOut: true, sums.Tested);
+        return result.WithMetrics(metrics with { Own = metrics.Own.Add(own) }).WithEvaluation(tested);
     }
 
     /// <param name="Failures">The hospitals that could not apply the model.</param>
+    [Finding("own-metric-totals")]
     private sealed record OwnMetricTotals(double Failures, long[] Counts);
 
     // The sums of each metric, then 1 if the hospital could not apply the model.
-    private sealed record OwnMetricsQuestion(JobPlan Plan, GlobalModel Weights) : ITableQuestion
+    private sealed record OwnMetricsQuestion(TrainingJob Job, GlobalModel Weights) : ITableQuestion
     {
-        public int Length => MetricSums.Length * Plan.Evaluation.Metrics.Length + 1;
+        public int Length => MetricSums.Length * Job.Evaluation.Metrics.Length + 1;
 
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
             // A job that only tests a finished model holds nobody out, and tests everybody.
-            if ((Plan.IsSum ? patients.Train : patients.Test).Usable(Preparation.Of(Plan.Model)).Count == 0)
+            if ((Job.OnlyTests ? patients.Train : patients.Test).Usable(Job.Model.Preparation).Count == 0)
                 return;
             var counts = new long[Length];
-            var predictions = await FinalPredictions.GetAsync(patients, Plan, Weights, stop);
+            var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, stop);
             counts[^1] = predictions is null ? 1 : 0;
             foreach (var (k, sums) in (predictions?.Own ?? []).Index())
                 sums.Write(counts.AsSpan(k * MetricSums.Length));

@@ -1,9 +1,11 @@
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Noise;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;
 
@@ -11,17 +13,19 @@ namespace FedActors.Analyses.Evaluation;
 /// The end of a training with noise. If the job gives a share of its budget, one noisy histogram yields the counts of
 /// patients, the ROC curve and the calibration. Else the result has no figure about patients.
 /// </summary>
-/// <param name="planIn">The job with its inputs decided.</param>
-public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
+public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
 {
     // A count means something if it is this many times as large as its noise.
     private const double Clear = 4;
 
     private static readonly int Bins = NoisyTestQuestion.Bins;
 
-    public Disclosure Limits { get; } = job.Privacy.EvaluationShare > 0
-        ? new(MostRounds: 1) { Sums = ["counts of test patients by outcome and by range of prediction, with noise"] }
-        : new(MostRounds: 0);
+    public Disclosure Limits => field ??= DescribeLimits();
+
+    // Every patient adds 1 to the histogram.
+    private JobContext Counting => job.Job.With(job.Privacy with { Clip = 1, SamplingRate = 1 });
+
+    private StepNoise Noise => field ??= StepNoise.ForSum(Counting, NoisyTestQuestion.Cells, job.Privacy.EvaluationShare);
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds ? PlanStep(state) : null;
 
@@ -35,8 +39,7 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
         if (state.Find<NoisyRisks>() is not { } found)
             return result.Explain("The training got the whole privacy budget. So the hospitals neither counted their "
                 + "patients nor tested the model. The key privacy.evaluation-share pays for both.");
-        var plan = PlanStep(state).Plan;
-        var noise = JobPrivacy.LeastNoise(plan with { Cohort = plan.Cohort with { Minimum = found.Hospitals } });
+        var noise = Noise.ComputeDeviation(found.Hospitals);
         var used = found.Cells[..(2 * Bins)];
         var heldOut = found.Cells[(2 * Bins)..];
         result = result with
@@ -49,28 +52,36 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
         result = result.Explain($"Counts and metrics come from one histogram with noise, in {Bins} ranges of risk. "
             + "Patients in one range count as tied, which lowers the AUROC a little. Intervals include the noise.");
         if (HasBothOutcomes(heldOut))
-            return Publish(heldOut, noise, result) with { Evaluation = new(HeldOut: true, Count(heldOut)) };
+            return Publish(heldOut, noise, result).WithEvaluation(new(HeldOut: true, Count(heldOut)));
         if (!HasBothOutcomes(used))
             return result.Warn(AnalysisFaults.NotEvaluated, "The noise is too large for a test of the final model. "
                 + "Raise privacy.evaluation-share, or include more patients.");
         result = result.Warn(AnalysisFaults.MetricsTooGood,
             $"Too few patients are held out for this noise. {EvaluateModel.TestedOnTraining}");
-        return Publish(used, noise, result) with { Evaluation = new(HeldOut: false, Count(used)) };
+        return Publish(used, noise, result).WithEvaluation(new(HeldOut: false, Count(used)));
 
         bool HasBothOutcomes(double[] cells) => Count(cells[..Bins]) > 0 && Count(cells[Bins..]) > 0;
 
         double Count(double[] cells)
         {
             var count = Math.Round(cells.Sum());
-            return count < Math.Max(job.MinimumCount, Clear * noise * Math.Sqrt(cells.Length)) ? double.NaN : count;
+            return count < Math.Max(job.Job.MinimumCount, Clear * noise * Math.Sqrt(cells.Length)) ? double.NaN : count;
         }
     }
 
-    private SumStep PlanStep(State state)
+    private Disclosure DescribeLimits()
     {
-        var plan = planIn(state);
-        return new SumStep("evaluate", JobPrivacy.PlanEvaluation(plan), new NoisyTestQuestion(plan, state.Weights));
+        if (job.Privacy.EvaluationShare == 0)
+            return new Disclosure(MostRounds: 0);
+        return new Disclosure(MostRounds: 1)
+        {
+            Sums = ["counts of test patients by outcome and by range of prediction, with noise"],
+            Noise = [Noise],
+        };
     }
+
+    private SumStep PlanStep(State state) =>
+        new("evaluate", Counting, new NoisyTestQuestion(job, state.Weights), Noise.Share) { Noise = Noise };
 
     // Negative counts stay in all sums, so that the noise has the mean 0.
     private static JobResult Publish(double[] cells, double noise, JobResult result)
@@ -94,7 +105,7 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
             ObservedRisk = ranks.Positives / patients,
         };
         result = EvaluateModel.WarnOfBias(result, metrics, patients, EstimateBlur(cells, noise));
-        return (result with { Metrics = metrics })
+        return EvaluateModel.WarnOfReversedRanks(result.WithMetrics(metrics))
             .Add(ModelTest.NameRoc(TraceRoc(cells, ranks)))
             .Add(ModelTest.NameCalibration(TraceCalibration(cells, noise, result.MinimumCount)));
     }
@@ -142,5 +153,6 @@ public sealed class EvaluateWithNoise(JobPlan job, Func<State, JobPlan> planIn) 
 
     private static double ToShare(double value) => Math.Clamp(value, 0, 1);
 
+    [Finding("noisy-risks")]
     private sealed record NoisyRisks(double[] Cells, int Hospitals);
 }

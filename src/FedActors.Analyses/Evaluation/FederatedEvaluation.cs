@@ -12,7 +12,10 @@
 
 using System.Collections.Immutable;
 using System.Numerics;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Evaluation;
@@ -24,12 +27,12 @@ public static class FederatedEvaluation
     // More bits are useless: a double has 52, and a sum needs some of them.
     private const int MostFractionBits = 24;
 
-    /// <summary>How many counts a hospital sends for the plan's model.</summary>
-    public static int Counts(JobPlan plan) =>
-        CountsOf(plan).Length + MetricSums.Length * plan.Evaluation.Metrics.Length + 1;
+    /// <summary>How many counts a hospital sends for the job's model.</summary>
+    public static int Counts(TrainingJob job) =>
+        CountsOf(job).Length + MetricSums.Length * job.Evaluation.Metrics.Length + 1;
 
     /// <summary>Sums of reals are in steps of 2^-this. Below 0 if the ring has no room for them.</summary>
-    public static int FractionBits(JobPlan plan, FixedPointCode code) => FractionBits(CountsOf(plan), code);
+    public static int FractionBits(TrainingJob job, FixedPointCode code) => FractionBits(CountsOf(job), code);
 
     /// <summary>
     /// Counts one hospital's cases, however few. If small hospitals did not count, a sum could hold the figures of a
@@ -42,13 +45,13 @@ public static class FederatedEvaluation
     /// <exception cref="ArgumentException">A length does not fit, the ring has no room, an answer is not a probability,
     /// or a count is too large for the code.</exception>
     public static void Count(
-        JobPlan plan, Predictions predictions, FixedPointCode code, Span<long> counts)
+        TrainingJob job, Predictions predictions, FixedPointCode code, Span<long> counts)
     {
-        var counting = CountsOf(plan);
+        var counting = CountsOf(job);
         var bits = FractionBits(counting, code);
-        if (counts.Length != Counts(plan) || bits < 0)
+        if (counts.Length != Counts(job) || bits < 0)
             throw new ArgumentException(
-                $"There are {counts.Length} counts instead of {Counts(plan)}, or the ring has no room for them.",
+                $"There are {counts.Length} counts instead of {Counts(job)}, or the ring has no room for them.",
                 nameof(counts));
         counts.Clear();
         // If the counts of two jobs whose caps differ by one differed by one patient, they would reveal that patient.
@@ -68,59 +71,48 @@ public static class FederatedEvaluation
 
     /// <summary>
     /// Computes the metrics from the counts of all hospitals. Null if the counts contradict each other, or if there are
-    /// fewer patients than the plan's minimum.
+    /// fewer patients than the job's minimum.
     /// </summary>
     /// <param name="counts">Sums over hospitals; empty if the round had no evaluation.</param>
-    public static Metrics? Of(JobPlan plan, ReadOnlySpan<long> counts, FixedPointCode code)
+    public static Metrics? Of(TrainingJob job, ReadOnlySpan<long> counts, FixedPointCode code)
     {
         if (counts.IsEmpty)
             return null;
-        var counting = CountsOf(plan);
+        var counting = CountsOf(job);
         var repeats = counts[^1];
         var isPossible = counts[0] >= 0 && counts[0] <= code.Parties && repeats >= 0;
-        if (counts.Length != Counts(plan) || !isPossible)
+        if (counts.Length != Counts(job) || !isPossible)
             return null;
         var figures = counting.Of(counts[..counting.Length], FractionBits(counting, code));
-        if (figures?.N - repeats < plan.Evaluation.MinimumPatients)
+        if (figures?.N - repeats < job.Evaluation.MinimumPatients)
             figures = null;
-        return AddOwn(figures, ReadOwn(plan, counts[counting.Length..]), FindFewestPatients(plan));
+        return Metrics.AddOwn(figures, ReadOwn(job, counts[counting.Length..]), FindFewestPatients(job));
     }
 
     /// <summary>The least number of patients behind a published mean.</summary>
-    public static int FindFewestPatients(JobPlan plan) => Math.Max(plan.MinimumCount, plan.Evaluation.MinimumPatients);
+    public static int FindFewestPatients(TrainingJob job) => Math.Max(job.Job.MinimumCount, job.Evaluation.MinimumPatients);
 
-    /// <summary>The sums of the plan's declared metrics.</summary>
+    /// <summary>The sums of the job's declared metrics.</summary>
     /// <param name="counts">Begins with the totals of each metric.</param>
-    public static ImmutableArray<MetricSums> ReadOwn(JobPlan plan, ReadOnlySpan<long> counts)
+    public static ImmutableArray<MetricSums> ReadOwn(TrainingJob job, ReadOnlySpan<long> counts)
     {
         var all = ImmutableArray.CreateBuilder<MetricSums>();
-        foreach (var metric in plan.Evaluation.Metrics)
+        foreach (var metric in job.Evaluation.Metrics)
             all.Add(MetricSums.Read(metric, counts[(all.Count * MetricSums.Length)..]));
         return all.ToImmutable();
-    }
-
-    /// <summary>The figures with the declared metrics that have enough patients; null if there is no metric at all.
-    /// </summary>
-    /// <param name="figures">From predictions; null if there are none.</param>
-    public static Metrics? AddOwn(Metrics? figures, ImmutableArray<MetricSums> own, int fewestPatients)
-    {
-        ImmutableArray<OwnMetric> means = [.. own.Select(sums => sums.Estimate(fewestPatients)).OfType<OwnMetric>()];
-        if (means.IsEmpty)
-            return figures;
-        return (figures ?? new Metrics { N = own.Max(sums => sums.Tested) }) with { Own = means };
     }
 
     private static int FractionBits(OutcomeCounts counts, FixedPointCode code) =>
         (int)Math.Min(MostFractionBits, Math.Floor(Math.Log2(code.CountCap / (counts.LargestTerm * code.WeightCap))));
 
-    private static OutcomeCounts CountsOf(JobPlan plan) => plan.Model.Outcome switch
+    private static OutcomeCounts CountsOf(TrainingJob job) => job.Model.Outcome switch
     {
         OutcomeKind.Binary => new BinaryCounts(),
-        OutcomeKind.Class => new ClassCounts(plan.Model.Classes.Length),
-        OutcomeKind.Labels => new LabelCounts(plan.Model.Classes.Length),
+        OutcomeKind.Class => new ClassCounts(job.Model.Classes.Length),
+        OutcomeKind.Labels => new LabelCounts(job.Model.Classes.Length),
         OutcomeKind.Nothing => new LabelCounts(labels: 0),
-        OutcomeKind.Real => new RealCounts(plan.Model.Unit),
-        OutcomeKind.Survival => new SurvivalCounts(plan.SecureAggregation.WeightCap),
-        _ => throw new ArgumentOutOfRangeException(nameof(plan), plan.Model.Outcome, "No such outcome."),
+        OutcomeKind.Real => new RealCounts(job.Model.Unit),
+        OutcomeKind.Survival => new SurvivalCounts(job.SecureAggregation.WeightCap),
+        _ => throw new ArgumentOutOfRangeException(nameof(job), job.Model.Outcome, "No such outcome."),
     };
 }

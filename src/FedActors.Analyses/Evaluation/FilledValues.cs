@@ -1,5 +1,7 @@
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;
@@ -16,11 +18,11 @@ internal sealed class FilledValues
     private readonly string _fill;
 
     /// <param name="job">As it was submitted.</param>
-    /// <param name="plan">With its inputs decided.</param>
-    public FilledValues(JobPlan job, JobPlan plan)
+    /// <param name="decided">With its inputs decided.</param>
+    public FilledValues(TrainingJob job, TrainingJob decided)
     {
         // A program prepares its columns itself.
-        _columns = plan.Model.Kind == ModelKind.External ? [] : [.. Preparation.Of(plan.Model).Inputs];
+        _columns = decided.Model.Kind == ModelKind.External ? [] : [.. decided.Model.Preparation.Inputs];
         _fill = job.Model.IsDecided ? "a constant of the job" : "the mean of the training rows";
     }
 

@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -14,34 +15,34 @@ internal static class FinalPredictions
     private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
 
     /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
-    public static Predictor CreatePredictor(JobPlan plan, GlobalModel weights, bool usesHeldOut) => (patients, stop) =>
-        (usesHeldOut ? patients.Test : patients.Train).Usable(Preparation.Of(plan.Model)).Count == 0
+    public static Predictor CreatePredictor(TrainingJob job, GlobalModel weights, bool usesHeldOut) => (patients, stop) =>
+        (usesHeldOut ? patients.Test : patients.Train).Usable(job.Model.Preparation).Count == 0
             ? new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)))
-            : GetAsync(patients, plan, weights, stop);
+            : GetAsync(patients, job, weights, stop);
 
     /// <summary>Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its
     /// model.</summary>
     public static async ValueTask<Predictions?> GetAsync(
-        JobPatients patients, JobPlan plan, GlobalModel weights, CancellationToken stop)
+        JobPatients patients, TrainingJob job, GlobalModel weights, CancellationToken stop)
     {
         Known.TryGetValue(patients, out var known);
-        if (known?.Plan == PlanHash.Of(plan) && known.Weights == weights.Hash)
+        if (known?.Job == job.Hash && known.Weights == weights.Hash)
             return known.Rows;
-        var rows = await PredictAsync(patients.Trainer, plan, weights, stop);
-        Known.AddOrUpdate(patients, new Predicted(PlanHash.Of(plan), weights.Hash, rows));
+        var rows = await PredictAsync(patients.Trainer, job, weights, stop);
+        Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
         if (rows is not null)
-            patients.OnTested?.Invoke(plan, weights, rows);
+            patients.OnTested?.Invoke(job, weights, rows);
         return rows;
     }
 
     private static async ValueTask<Predictions?> PredictAsync(
-        ITrainer trainer, JobPlan plan, GlobalModel weights, CancellationToken stop)
+        ITrainer trainer, TrainingJob job, GlobalModel weights, CancellationToken stop)
     {
         try
         {
-            if ((await trainer.PrepareAsync(plan, stop)).Fault is not null)
+            if ((await trainer.PrepareAsync(job, stop)).Fault is not null)
                 return null;
-            var rows = await trainer.PredictAsync(weights.As(plan.Model.Layout).ParameterBytes(), stop);
+            var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
             return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
         }
         catch (FaultException)
@@ -50,5 +51,5 @@ internal static class FinalPredictions
         }
     }
 
-    private sealed record Predicted(Digest Plan, Digest Weights, Predictions? Rows);
+    private sealed record Predicted(Digest Job, Digest Weights, Predictions? Rows);
 }

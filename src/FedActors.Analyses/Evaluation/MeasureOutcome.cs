@@ -1,19 +1,23 @@
-using FedActors.Analyses.Regression;
+using FedActors.Analyses.Fits;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Where outcomes and predictions lie.</summary>
 /// <param name="Logits">Of the predicted risks. It has a meaning only if the outcome is yes or no.</param>
+[Finding("outcome-ranges")]
 internal sealed record OutcomeRanges(Spread Outcome, Spread Logits);
 
 /// <summary>One sum finds the <see cref="OutcomeRanges"/>. They place the bins of a test.</summary>
-internal sealed class MeasureOutcome(JobPlan job, Func<State, Predictor> predictorIn) : IAnalysis
+internal sealed class MeasureOutcome(JobContext job, Func<State, Predictor> predictorIn) : IAnalysis
 {
     // A risk of 0 or 1 has no logit.
     private const double LargestLogit = 20;

@@ -6,22 +6,25 @@
 
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Evaluation;
 
 /// <summary>The hospital's half of <see cref="EvaluateWithNoise"/>.</summary>
-internal sealed class NoisyTestQuestion(JobPlan plan, GlobalModel weights) : ITableQuestion
+internal sealed class NoisyTestQuestion(TrainingJob job, GlobalModel weights) : ITableQuestion
 {
     public static ImmutableArray<double> Edges { get; } =
         [0, 0.01, 0.02, 0.035, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 1];
 
     public static int Bins => Edges.Length - 1;
 
-    public int Length => 4 * Bins;
+    public static int Cells => 4 * Bins;
+
+    public int Length => Cells;
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
         throw new NotSupportedException("This question has no answer without noise.");
@@ -30,19 +33,19 @@ internal sealed class NoisyTestQuestion(JobPlan plan, GlobalModel weights) : ITa
     {
         // The hospital's own figures need no noise, because they stay there.
         if (patients.OnTested is not null)
-            await FinalPredictions.GetAsync(patients, plan, weights, stop);
+            await FinalPredictions.GetAsync(patients, job, weights, stop);
         return new ClippedCells([.. ListCells(patients.Train, 0), .. ListCells(patients.Test, 2 * Bins)]);
     }
 
     // For each patient: the cell of each row.
     private IEnumerable<int[]> ListCells(Records records, int first)
     {
-        var preparation = Preparation.Of(plan.Model);
+        var preparation = job.Model.Preparation;
         var usable = records.Usable(preparation, onlyLearnable: true);
         if (usable.Count == 0)
             return [];
         var table = PreparedTable.Of(preparation, usable, "the hospital's query");
-        var risks = ModelCatalog.Create(plan.Model).Predict(weights.As(plan.Model.Layout).Parameters, table).Answers;
+        var risks = ModelCatalog.Create(job.Model).Predict(weights.As(job.Model.Layout).Parameters, table).Answers;
         return Enumerable.Range(0, table.Rows).GroupBy(table.UnitOf, FindCell).Select(cells => cells.ToArray());
 
         int FindCell(int row)

@@ -1,5 +1,8 @@
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Evaluation;
@@ -18,18 +21,18 @@ internal sealed class PatientTableQuestion : ITableQuestion
     private readonly bool _isOfProgram;
     private readonly int _counts = ColumnsAt;
 
-    /// <inheritdoc cref="FilledValues(JobPlan, JobPlan)"/>
-    public PatientTableQuestion(JobPlan job, JobPlan plan)
+    /// <inheritdoc cref="FilledValues(TrainingJob, TrainingJob)"/>
+    public PatientTableQuestion(TrainingJob job, TrainingJob decided)
     {
-        _preparation = Preparation.Of(plan.Model);
-        _isOfProgram = plan.Model.IsProgram;
-        HasEvents = plan.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
+        _preparation = decided.Model.Preparation;
+        _isOfProgram = decided.Model.IsProgram;
+        HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         foreach (var input in ListColumns())
         {
             Columns.Add(new ColumnTally(input, _counts, 2 * Columns.Count));
             _counts += Columns[^1].Counts;
         }
-        Filled = new FilledValues(job, plan);
+        Filled = new FilledValues(job, decided);
         _counts += Filled.Length;
     }
 

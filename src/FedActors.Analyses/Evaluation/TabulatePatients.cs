@@ -2,37 +2,38 @@ using System.Runtime.CompilerServices;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;
 
 /// <summary>One sum without noise gives the table of the patients who trained a model.</summary>
-/// <param name="planIn">The job with its inputs decided.</param>
-public sealed class TabulatePatients(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> jobIn) : IAnalysis
 {
-    private readonly ConditionalWeakTable<JobPlan, PatientTableQuestion> _questions = [];
+    private readonly ConditionalWeakTable<TrainingJob, PatientTableQuestion> _questions = [];
 
     public Disclosure Limits { get; } = new(MostRounds: 1)
     {
         Sums = [CountGroups.Sums, PreparationStatistics.Sums, "counts of hospitals that filled in values"],
     };
 
-    public Step? NextStep(State state) => state.Sums > 0 ? null : new SumStep("patients", planIn(state), Ask(state));
+    public Step? NextStep(State state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
 
     public State Fold(State state, OpenSum sum)
     {
-        var plan = planIn(state);
+        var decided = jobIn(state);
         var question = Ask(state);
         var tally = question.CreateTally().Read(sum.Totals.AsSpan());
         var outcome = question.Columns.FirstOrDefault()?.ReadSpread(tally) ?? new Spread(0, 1);
-        if (Preparation.Of(plan.Model).Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
+        if (decided.Model.Preparation.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
-        var threshold = plan.Evaluation.Threshold ?? ModelEvaluation.ThresholdFor(share);
+        var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
         return state.With(new TrainingCohort(tally, outcome, threshold));
     }
 
@@ -50,13 +51,11 @@ public sealed class TabulatePatients(JobPlan job, Func<State, JobPlan> planIn) :
         if (reasons.Count > 0)
             result = result.Warn(
                 AnalysisFaults.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
-        if (planIn(state).Model.Outcome == OutcomeKind.Binary)
+        if (jobIn(state).Model.Outcome == OutcomeKind.Binary)
             result = result.AddToModel("threshold", cohort.Threshold);
         if (small.IsSmall(cohort.Used))
             return result;
         result = question.Filled.Warn(result, counts[^question.Filled.Length..]);
-        if (planIn(state).Training.Robust is not null)
-            result = result.Explain("The robust rule protects only the model. A hospital can forge other figures.");
         if (question.InputsLeftOut > 0)
             result = result.Explain(
                 $"The table of patients has only the first {PatientTableQuestion.MostInputs} inputs.");
@@ -67,12 +66,13 @@ public sealed class TabulatePatients(JobPlan job, Func<State, JobPlan> planIn) :
             "patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));
     }
 
-    private PatientTableQuestion Ask(State state) => _questions.GetValue(planIn(state), plan => new(job, plan));
+    private PatientTableQuestion Ask(State state) => _questions.GetValue(jobIn(state), decided => new(job, decided));
 }
 
 /// <summary>The finding of <see cref="TabulatePatients"/>.</summary>
 /// <param name="Outcome">Of the labels as the model sees them, or of the times of survival.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
+[Finding("training-cohort")]
 internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold)
 {
     public double Used => Tally.Counts[PatientTableQuestion.UsedAt];

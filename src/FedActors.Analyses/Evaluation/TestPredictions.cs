@@ -1,21 +1,24 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Evaluation;
 
 /// <summary>A model that the hospitals can apply, and its test.</summary>
-internal sealed record TestedModel(Predictor Predict, ModelTest Test);
+internal sealed record TestedModel(Predictor Predict, ModelTest Test)
+{
+    /// <summary>The name of the target, for warnings; empty if the prediction has none.</summary>
+    public string Target { get; init; } = "";
+}
 
 /// <summary>The two sums of a <see cref="ModelTest"/>, for a model that none of the tested patients has trained.
 /// </summary>
 /// <param name="modelIn">Null if there is nothing to test.</param>
 /// <param name="failure">Says why a hospital may be unable to apply the model.</param>
-internal sealed class TestPredictions(JobPlan job, Func<State, TestedModel?> modelIn, string failure) : IAnalysis
+internal sealed class TestPredictions(JobContext job, Func<State, TestedModel?> modelIn, string failure) : IAnalysis
 {
     public Disclosure Limits { get; } = new(MostRounds: 2)
     {
@@ -42,8 +45,9 @@ internal sealed class TestPredictions(JobPlan job, Func<State, TestedModel?> mod
         if (result.Metrics is null)
             return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The test has no metrics, because fewer than {job.MinimumCount} patients have one of the outcomes.");
-        result = result with { Evaluation = new TestedPatients(HeldOut: true, sums.Patients) };
-        return EvaluateModel.WarnOfOtherOutcomes(ScoreCheck.Warn(result, sums.Contradictions), sums);
+        result = result.WithEvaluation(new TestedPatients(HeldOut: true, sums.Patients));
+        result = ScoreCheck.Warn(result, sums.Contradictions, modelIn(state)!.Target);
+        return EvaluateModel.WarnOfReversedRanks(EvaluateModel.WarnOfOtherOutcomes(result, sums));
     }
 
     private TestQuestion Ask(State state)

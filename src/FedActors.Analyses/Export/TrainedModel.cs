@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
@@ -60,7 +60,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
-    public Preparation Preparation => Preparation.Of(Model);
+    public Preparation Preparation => Model.Preparation;
 
     /// <summary>A copy of the weights as doubles. For a network, use <see cref="Weights"/>.</summary>
     public ImmutableArray<double> Parameters => [.. Weights.Parameters];
@@ -69,7 +69,6 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     public byte[] ToJson()
     {
         var isExternal = Model.Kind == ModelKind.External;
-        var inputs = new JsonArray([.. Model.Meaning[..^1].Select(line => JsonNode.Parse(line))]);
         var file = new JsonObject
         {
             ["schema"] = Schema,
@@ -81,8 +80,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 + "is missing. category: one input for each value but the first, "
                 + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
-            ["columns"] = inputs,
-            ["target"] = JsonNode.Parse(Model.Meaning[^1]),
+            ["columns"] = Preparation.WriteInputs(),
+            ["target"] = Preparation.WriteTarget(),
             ["tensors"] = new JsonArray([.. Model.Layout.Tensors.Select(tensor => new JsonObject
             {
                 ["name"] = tensor.Name,
@@ -91,7 +90,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             })]),
             ["modelSha256"] = Sha256,
         };
-        ModelSettings.Write(Model, file);
+        ModelJson.WriteKeysOfKind(Model, file);
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
         if (WantedHorizon is { } wanted)
@@ -134,10 +133,22 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
 
     /// <summary>What a result says about its model. A report needs no more than this.</summary>
     /// <param name="result">Has a <see cref="JobResult.Model"/>.</param>
-    public static ModelPlan ReadPlan(JobResult result)
+    public static ModelPlan ReadPlan(JobResult result) => ModelJson.Read(result.Model!);
+
+    /// <summary>The model of a job that has not ended.</summary>
+    /// <param name="description">The job's <see cref="IJobModel.Description"/>.</param>
+    /// <param name="stored">The weights of a round, as the hub stores them.</param>
+    /// <exception cref="FaultException">FA-4008: the weights do not fit the description.</exception>
+    public static TrainedModel Describe(string job, string description, GlobalModel stored)
     {
-        var model = ModelSettings.Read(result.Model!);
-        return Preparation.Of(model).In(model);
+        var json = JsonNode.Parse(description)!;
+        var model = ModelJson.Read(json);
+        var layout = model.Layout;
+        var weights = GlobalModel.FromBytes(stored.As(layout).ParameterBytes().Span, layout.Length, layout.Element);
+        json["schema"] = Schema;
+        json["job"] = job;
+        json["modelSha256"] = $"{ModelHash.Of(model, weights.Hash)}";
+        return Read(() => json, file: "", weights);
     }
 
     private static TrainedModel Read(Func<JsonNode> parse, string file, GlobalModel? weights = null)
@@ -147,17 +158,16 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             var json = parse();
             if ((string?)json["schema"] != Schema)
                 throw new FormatException();
-            var model = ModelSettings.Read(json);
+            var model = ModelJson.Read(json);
             if (json["layout"] is null && model.Kind == ModelKind.External)
             {
                 (var stored, weights) = ReadWeightsBeside(file);
                 model = model with { Tensors = stored.Lines, Element = stored.Element };
             }
-            model = Preparation.Of(model).In(model);
             weights ??= HasWeightsInJson(model) ? ReadValues(json, model) : ReadWeightsBeside(file).Weights;
             var trained = new TrainedModel((string)json["job"]!, model, weights, (string)json["modelSha256"]!)
             {
-                Threshold = (double?)json["threshold"] ?? Preparation.Of(model).Target.Share,
+                Threshold = (double?)json["threshold"] ?? model.Preparation.Target.Share,
                 WantedHorizon = (double?)json["wantedHorizon"],
                 Warning = (string?)json["warning"],
                 Baseline = json["baseline"] is { } baseline
@@ -216,7 +226,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 return column;
             if (column.IsText)
                 return column.With(word => input.MissingCodes.Contains(word) ? null : KnownWord(input, word));
-            var isGap = DictionaryCheck.FindGaps(column, input.MissingCodes);
+            var isGap = MissingCodes.FindGaps(column, input.MissingCodes);
             var numbers = Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : column.Number(row));
             return input.MissingCodes.IsEmpty ? column : new Column(column.Name, [.. numbers]);
         }

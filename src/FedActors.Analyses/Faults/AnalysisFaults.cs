@@ -52,8 +52,8 @@ public static class AnalysisFaults
     /// frequent outcome.</remedy>
     public static readonly FaultNumber GroupTooSmall = new(2076, ExitCode.Refused);
 
-    /// <summary>A hospital does not meet the job's requirements. Its inputs or target have another meaning, it has no
-    /// key for secure sums, it cannot store the state that the algorithm needs, or the hub's plan contradicts itself.
+    /// <summary>A hospital does not meet the job's requirements. Its inputs or target have another meaning, or it
+    /// lacks the job's program or the memory for its inputs.
     /// The round continues without this hospital and records the reason. The job ends if too few hospitals are left.
     /// The last committed model is kept.</summary>
     /// <remedy>Check the key that the message names. Each hospital's query must return the inputs and the target that
@@ -108,6 +108,11 @@ public static class AnalysisFaults
     /// <remedy>Train more rounds, and check whether the held-out patients differ from the others. With noise, raise
     /// <c>privacy.clip</c>. For a time, choose an earlier <c>evaluation.horizon</c>.</remedy>
     public static readonly FaultNumber ModelDoubtful = new(4083, ExitCode.Done);
+
+    /// <summary>A warning in a result. The noise is larger than the updates, or it keeps running statistics at
+    /// the hospitals. In a description, the warning gives the noise of a count.</summary>
+    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [privacy.md](privacy.md).</remedy>
+    public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
 
     /// <summary>A warning in a result. Some rows have no target, no value for an input with <c>missing = drop</c>, or
     /// no valid time: it is below 0, or not after its start. Their patients have other rows, so they do not count as

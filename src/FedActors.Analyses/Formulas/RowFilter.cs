@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Formulas;
@@ -27,7 +27,7 @@ public sealed class RowFilter
 
     /// <summary>The filter of a job.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static RowFilter Parse(JobPlan job) => Parse(job.Where, new DataDictionary(job.Dictionary));
+    public static RowFilter Parse(JobContext job) => Parse(job.Where, new DataDictionary(job.Dictionary));
 
     /// <param name="text">Empty to keep every row.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>

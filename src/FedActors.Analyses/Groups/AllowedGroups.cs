@@ -1,13 +1,16 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Groups;
 
 /// <summary>The finding of <see cref="CountGroups"/>. It holds no small count.</summary>
-/// <param name="Meaning">The job's inputs and target, without small groups.</param>
+/// <param name="Preparation">The job's inputs and target, without small groups.</param>
 /// <param name="Excluded">The patients that the filter excludes.</param>
 /// <param name="Cohort">The patients that a model learns from, or that a table describes.</param>
 /// <param name="Rows">The rows of the cohort.</param>
-internal sealed record AllowedGroups(ImmutableArray<string> Meaning, long Excluded, long Cohort, long Rows)
+[Finding("allowed-groups")]
+internal sealed record AllowedGroups(Preparation Preparation, long Excluded, long Cohort, long Rows)
 {
     /// <summary>Whether a description must not divide its patients by the target.</summary>
     public bool HasSmallOutcome { get; init; }

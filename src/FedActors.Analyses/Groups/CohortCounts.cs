@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Groups;
 

@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Groups;
@@ -19,11 +18,12 @@ namespace FedActors.Analyses.Groups;
 /// </summary>
 internal sealed class CountCohort : IAnalysis
 {
-    private readonly JobPlan _job;
+    private readonly JobContext _job;
     private readonly ImmutableArray<string> _filtered;
 
     /// <param name="selection">With all its rules and groups.</param>
-    public CountCohort(JobPlan job, Selection selection)
+    /// <param name="reached">The columns whose data the hospitals compare. Null: those of filter and selection.</param>
+    public CountCohort(JobContext job, Selection selection, ImmutableArray<string>? reached = null)
     {
         _job = job;
         _filtered = RowFilter.Parse(job).Columns;
@@ -35,13 +35,16 @@ internal sealed class CountCohort : IAnalysis
             HasArithmetic = selection.Needed.Any(value => value.HasArithmetic),
             IsExact = true,
         };
-        var hasInputs = !job.HasOwnSettings || job.Model.Kind != ModelKind.None;
-        selection.Watch(new DataDictionary(job.Dictionary), hasInputs ? ReachedColumns.List(job) : Limits.Columns);
+        selection.Watch(new DataDictionary(job.Dictionary), reached ?? Limits.Columns);
     }
 
     public Disclosure Limits { get; }
 
     public Selection Selection { get; }
+
+    /// <summary>Whether the job's inputs have their own rules for missing values. A formula needs every value.
+    /// </summary>
+    public bool ImputesValues { get; init; }
 
     /// <summary>Further rules about the totals. They throw a <see cref="FaultException"/> to end the job.</summary>
     public Action<CohortCounts> Check { get; init; } = _ => { };
@@ -101,7 +104,7 @@ internal sealed class CountCohort : IAnalysis
             result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
                 + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
                 + remaining.Causes);
-        if (_job.HasOwnSettings && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
+        if (!ImputesValues && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
             result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
         return DescribeLosses(counts).Aggregate(result, (soFar, text) => soFar.Warn(AnalysisFaults.RowsLeftOut, text));
     }
@@ -177,5 +180,6 @@ internal sealed class CountCohort : IAnalysis
                 + "the logarithm of 0, or a category that a model does not know. These rows are left out.";
     }
 
+    [Finding("cohort-totals")]
     private sealed record CohortTotals(ImmutableArray<double> Numbers);
 }

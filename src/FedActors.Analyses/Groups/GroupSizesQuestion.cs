@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Groups;
@@ -9,7 +10,7 @@ namespace FedActors.Analyses.Groups;
 /// groups of the target and the inputs. The answer holds no measurement.</summary>
 internal sealed class GroupSizesQuestion : ITableQuestion
 {
-    private readonly ModelPlan _model;
+    private readonly InputUse _use;
     private readonly Selection _selection;
     private readonly Preparation _preparation;
     private readonly int _unlearnableAt;
@@ -17,16 +18,16 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     private readonly ImmutableArray<CountedColumn> _heldOutOutcomes;
     private readonly ImmutableArray<CountedColumn> _inputs;
 
-    public GroupSizesQuestion(ModelPlan model, Selection selection)
+    public GroupSizesQuestion(JobInputs inputs, Selection selection)
     {
-        _model = model;
+        _use = inputs.Use;
         _selection = selection;
-        _preparation = Preparation.Of(model);
+        _preparation = inputs.Preparation;
         _unlearnableAt = CohortCounts.Measure(selection);
         Length = _unlearnableAt + 1;
         _outcomes = Place(ListOutcomes(_preparation.Target));
         _heldOutOutcomes = Place(ListOutcomes(_preparation.Target));
-        _inputs = Place(model.Kind == ModelKind.External ? [] : _preparation.Inputs);
+        _inputs = Place(_use == InputUse.Program ? [] : _preparation.Inputs);
     }
 
     public int Length { get; private set; }
@@ -100,7 +101,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         var target = _preparation.Target;
         // A hospital's own program may understand any value. The first sum of another job can still decide the kind.
         var isOpen = target.Kind is null;
-        if (_model.Kind == ModelKind.None || _model.IsProgram || isOpen || target.Name.Length == 0)
+        if (_use != InputUse.Model || isOpen || target.Name.Length == 0)
             return 0;
         var column = records.Table.Find(target.Name)!;
         return records.Where(row => !PreparedTable.IsLearnable(target, column, row)).Count;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 
@@ -11,9 +11,10 @@ internal static class ReachedColumns
 {
     /// <summary>The columns of the filter, the inputs and the target, as the job's dictionary spells them. A program
     /// also gets all files.</summary>
-    public static ImmutableArray<string> List(JobPlan job)
+    public static ImmutableArray<string> List(JobInputs inputs)
     {
-        var preparation = Preparation.Of(job.Model);
+        var job = inputs.Job;
+        var preparation = inputs.Preparation;
         var dictionary = new DataDictionary(job.Dictionary);
         var columns = RowFilter.Parse(job).Columns.ToList();
         foreach (var column in preparation.ListColumns().Where(column => column != InputPlan.AllColumns))
@@ -21,7 +22,7 @@ internal static class ReachedColumns
         foreach (var entry in job.Dictionary)
         {
             var isReached = entry.Type == ColumnType.File
-                ? job.Model.Kind == ModelKind.External
+                ? inputs.Use == InputUse.Program
                 : preparation.TakesAllColumns;
             if (isReached)
                 columns.Add(entry.Name);

@@ -8,14 +8,15 @@
 
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Groups;
 
 /// <summary>Decides from the sizes of a job's groups what the job may still ask. Use each object once.</summary>
-internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
+internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
 {
     /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
     public const int EnoughGaps = 10;
@@ -23,18 +24,17 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     // A fault travels with its place and its remedy, in at most PeerText.Longest characters.
     private const int LongestList = 1500;
 
-    private readonly SmallCounts _small = new(job.MinimumCount);
-    private readonly Preparation _preparation = Preparation.Of(job.Model);
+    private readonly SmallCounts _small = new(asked.Job.MinimumCount);
+    private readonly Preparation _preparation = asked.Preparation;
     private readonly List<string> _notes = [];
     private readonly List<HiddenColumn> _hidden = [];
     private readonly List<Fault> _refusals = [];
 
-    private bool IsDescription => job.Model.Kind == ModelKind.None;
+    private JobContext Job => asked.Job;
 
-    // The weights of an earlier model fit only its own inputs.
-    private bool HasFixedInputs => !IsDescription && (job.StartFrom is not null || job.Start is not null);
+    private bool IsDescription => asked.Use == InputUse.Description;
 
-    private string Few => $"fewer than {job.MinimumCount}";
+    private string Few => $"fewer than {Job.MinimumCount}";
 
     /// <summary>Whether a further input marks the missing values.</summary>
     /// <param name="gaps">The patients who lack the input in at least one row.</param>
@@ -45,7 +45,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     /// <exception cref="FaultException">FA-2076: the job has only a few patients.</exception>
     public void CheckCohort()
     {
-        CheckSelected(job, sizes.Selected);
+        CheckSelected(Job, sizes.Selected);
         if (_small.IsSmall(sizes.Cohort))
             throw Refuse(Describe($"The job can use {Few} patients.", "job.inputs",
                 "Select more patients, hold fewer out, or remove missing = drop from an input with many gaps."));
@@ -54,7 +54,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     /// <exception cref="FaultException">FA-2076: small groups end the job. The fault names all of them.</exception>
     public AllowedGroups Apply()
     {
-        _refusals.AddRange(CheckExcluded(job, sizes.Excluded));
+        _refusals.AddRange(CheckExcluded(Job, sizes.Excluded));
         var hasSmallOutcome = CheckOutcomes();
         var hasSmallTest = CheckTest();
         ImmutableArray<InputPlan> inputs = [.. sizes.Inputs.Select(Screen).OfType<InputPlan>()];
@@ -63,8 +63,8 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         if (_refusals.Count > 0)
             throw Refuse(_refusals);
         var isChanged = !inputs.SequenceEqual(sizes.Inputs.Select(column => column.Input));
-        var model = isChanged ? new Preparation(inputs, _preparation.Target).In(job.Model) : job.Model;
-        return new AllowedGroups(model.Meaning, sizes.Excluded, sizes.Cohort, sizes.Rows)
+        var allowed = isChanged ? _preparation with { Inputs = inputs } : _preparation;
+        return new AllowedGroups(allowed, sizes.Excluded, sizes.Cohort, sizes.Rows)
         {
             HasSmallOutcome = hasSmallOutcome,
             HasSmallTest = hasSmallTest,
@@ -74,7 +74,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     }
 
     /// <exception cref="FaultException">FA-2076: the job's filter selects a small group.</exception>
-    public static void CheckSelected(JobPlan job, double selected)
+    public static void CheckSelected(JobContext job, double selected)
     {
         if (job.Where.Length > 0 && selected < job.MinimumCount)
             throw Refuse(Describe(
@@ -82,7 +82,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     }
 
     /// <summary>One fault if the job's filter excludes a small group; else none.</summary>
-    public static IEnumerable<Fault> CheckExcluded(JobPlan job, double excluded)
+    public static IEnumerable<Fault> CheckExcluded(JobContext job, double excluded)
     {
         if (new SmallCounts(job.MinimumCount).IsSmall(excluded))
             yield return Describe(
@@ -137,7 +137,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
             // A test of survival describes the events, and not the patients without one.
             isSmall |= _preparation.Target.Time.Length == 0 && _small.IsSmall(outcome.Levels[ColumnSizes.No]);
         }
-        if (isSmall && job.Evaluation.Selects)
+        if (isSmall && asked.SelectsByTest)
             _refusals.Add(Describe(
                 $"The job chooses its model by a test, but {Few} test patients have one of the outcomes.",
                 "job.evaluation.held-out",
@@ -152,8 +152,8 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
         if (input.MarksMissing && _small.IsSmall(column.Gaps))
             return RefuseFixedInput(input, $"is missing for {Few} patients");
         if (!HasSmallLevel(column))
-            return column.IsCategory && !IsDescription && !HasFixedInputs ? KeepLargeLevels(column) : input;
-        if (HasFixedInputs)
+            return column.IsCategory && !IsDescription && !asked.AreFixed ? KeepLargeLevels(column) : input;
+        if (asked.AreFixed)
             return RefuseFixedInput(input, DescribeSmallLevel(column));
         if (!column.IsCategory)
             return LeaveOut(column, DescribeSmallLevel(column));
@@ -163,14 +163,14 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
     private InputPlan? KeepLargeLevels(ColumnSizes column)
     {
         var input = column.Input;
-        ImmutableArray<string> large = [.. input.Values.Where((_, k) => column.Levels[k] >= job.MinimumCount)];
+        ImmutableArray<string> large = [.. input.Values.Where((_, k) => column.Levels[k] >= Job.MinimumCount)];
         var rare = input.Values.Where((_, k) => _small.IsSmall(column.Levels[k])).ToList();
         if (large.Length < 2 && rare.Count > 0)
-            return LeaveOut(column, $"has no two values with at least {job.MinimumCount} patients each");
+            return LeaveOut(column, $"has no two values with at least {Job.MinimumCount} patients each");
         // The next sum explains a column that has one value or none.
         if (large.Length < 2 || large.Length == input.Values.Length)
             return input;
-        var isMarked = MarksGaps(input, column.Gaps, job.MinimumCount);
+        var isMarked = MarksGaps(input, column.Gaps, Job.MinimumCount);
         if (rare.Count > 0)
             _notes.Add($"Values of '{input.Column}' with {Few} patients get no input: {Name(rare)}. "
                 + $"They count as {(isMarked ? "missing" : $"'{large[0]}'")}.");
@@ -194,10 +194,10 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
                 break;
             pooled.Add(input.Values[k]);
             patients += count;
-            isLarge = (sizes.Rows > sizes.Cohort ? count : patients) >= job.MinimumCount;
+            isLarge = (sizes.Rows > sizes.Cohort ? count : patients) >= Job.MinimumCount;
         }
         if (!isLarge)
-            return LeaveOut(column, $"has no value with at least {job.MinimumCount} patients");
+            return LeaveOut(column, $"has no value with at least {Job.MinimumCount} patients");
         _hidden.Add(new HiddenColumn(input.Column, [.. input.Values.Where(pooled.Contains)]));
         return input with { Values = input.Values.RemoveAll(pooled.Contains) };
     }
@@ -227,7 +227,7 @@ internal sealed class SmallGroupRule(JobPlan job, GroupSizes sizes)
             var rare = column.Input.Values.Where((_, k) => _small.IsSmall(column.Levels[k]));
             return $"has {Few} patients with {Name(rare)}";
         }
-        if (column.Levels.Max() < job.MinimumCount)
+        if (column.Levels.Max() < Job.MinimumCount)
             return $"has {Few} patients for each of its values";
         return $"has the same value for all but {Few} patients";
     }

@@ -1,6 +1,6 @@
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 
@@ -10,13 +10,13 @@ namespace FedActors.Analyses.Groups;
 /// <see cref="Records.Usable"/> leaves to a trainer.</summary>
 internal static class UsableRows
 {
-    public static Selection Select(JobPlan job)
+    public static Selection Select(JobInputs job)
     {
-        var (inputs, target) = Preparation.Of(job.Model);
-        var dictionary = new DataDictionary(job.Dictionary);
+        var (inputs, target) = job.Preparation;
+        var dictionary = new DataDictionary(job.Job.Dictionary);
         var selection = new Selection
         {
-            UsesHeldOut = job.Model.Kind == ModelKind.None,
+            UsesHeldOut = job.Use == InputUse.Description,
             Outcome = ReadDeclared(dictionary, target.Name),
             Time = ReadDeclared(dictionary, target.Time),
         };

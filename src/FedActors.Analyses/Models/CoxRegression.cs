@@ -1,8 +1,7 @@
 using System.Numerics.Tensors;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 //  Cox proportional hazards, stratified

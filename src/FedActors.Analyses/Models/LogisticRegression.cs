@@ -4,7 +4,7 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 
 namespace FedActors.Analyses.Models;
 

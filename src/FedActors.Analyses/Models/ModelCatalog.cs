@@ -1,5 +1,3 @@
-using FedActors.Analyses.Training;
-
 namespace FedActors.Analyses.Models;
 
 /// <summary>Creates the model that a job describes. Jobs send no code.</summary>

@@ -1,4 +1,3 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
 
 namespace FedActors.Analyses.Models;
@@ -11,6 +10,10 @@ public static class ModelPredictions
     {
         var answers = new double[patients.Rows * model.Layout.Outputs];
         model.Predict(parameters, patients, answers);
-        return new Predictions(answers, patients.Outcomes) { Patients = patients.UnitOfRow };
+        return patients.Pair(answers);
     }
+
+    /// <summary>These answers with the table's true outcomes.</summary>
+    public static Predictions Pair(this PatientTable patients, ReadOnlyMemory<double> answers) =>
+        new(answers, patients.Outcomes) { Patients = patients.UnitOfRow };
 }

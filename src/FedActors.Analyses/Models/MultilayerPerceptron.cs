@@ -12,9 +12,9 @@
 
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 

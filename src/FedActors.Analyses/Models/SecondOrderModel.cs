@@ -1,7 +1,6 @@
 using System.Numerics.Tensors;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Models;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Numerics.Tensors;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 

@@ -8,7 +8,6 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Numerics;

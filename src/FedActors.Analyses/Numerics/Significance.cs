@@ -1,7 +1,5 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using MathNet.Numerics;
 using MathNet.Numerics.Distributions;
 

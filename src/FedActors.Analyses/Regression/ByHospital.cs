@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -120,11 +119,11 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         var selection = regression.Selection;
         var counts = new CohortCounts(selection, CohortCounts.Count(selection, patients));
         var minimum = regression.Job.MinimumCount;
-        var fewest = Math.Max(minimum, (double)coefficients * regression.Job.PatientsPerCoefficient);
+        var fewest = Math.Max(minimum, (double)coefficients * regression.Settings.PatientsPerCoefficient);
         if (counts.Used < fewest || counts.ListSmallGroups(minimum).Any())
             return true;
         var records = selection.Apply(patients);
-        var outcome = new Variable(regression.Settings.Model.Outcome);
+        var outcome = new Variable(regression.Plan.Model.Outcome);
         var tables = selection.Groupings.Select(grouping =>
             new Grouping("", [.. grouping.Variables.Prepend(outcome).Select(one => ReadAsIndicator(one, records))]));
         return tables.SelectMany(table => table.Count(records)).Any(new SmallCounts(minimum).IsSmall);
@@ -149,8 +148,10 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         }
     }
 
+    [Finding("withholding")]
     private sealed record Withholding(double Hospitals);
 
+    [Finding("hospital-estimates")]
     private sealed record HospitalEstimates(double[] Numbers);
 
     /// <param name="Width">The numbers of one hospital.</param>

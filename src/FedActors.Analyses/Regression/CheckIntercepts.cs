@@ -2,13 +2,12 @@
 //      At the pooled estimates, each hospital finds its own best intercept. One Newton step with the sums of these rows
 //      says how far each estimate would move with strata(hospital). For a linear regression, the step is exact.
 
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Numerics;
 
@@ -53,7 +52,7 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
             $"'{design.Columns[move.Column].Name}' by about {NumberText.Of(move.Errors, 2)}").ToList();
         if (moved.Count == 0)
             return result;
-        var keys = regression.Settings.Propensity is null ? "job.formula" : "job.formula and job.propensity.formula";
+        var keys = regression.Plan.Propensity is null ? "job.formula" : "job.formula and job.propensity.formula";
         return result.Warn(RegressionFaults.HospitalConfounds, "The hospital may be a confounder. An own intercept for each "
             + $"hospital would move {HospitalChecks.Some(moved, MostNamed)} standard errors. To compare patients only "
             + $"within their hospital, add strata(hospital) to {keys}.");
@@ -83,5 +82,6 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
         }
     }
 
+    [Finding("within-hospitals")]
     private sealed record WithinHospitals(double[] Numbers);
 }

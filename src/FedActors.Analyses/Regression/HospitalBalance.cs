@@ -2,6 +2,7 @@
 //      Give each patient her hospital's share of treated patients. The hospital's standardised difference is that of
 //      this number. It follows from Pearson's chi-square of arm by hospital, so no sum has a place for one hospital.
 
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;

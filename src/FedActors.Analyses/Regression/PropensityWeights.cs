@@ -4,14 +4,14 @@
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
 
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 
@@ -24,13 +24,14 @@ internal sealed class PropensityWeights : IAnalysis
     // Austin's usual limit for a standardised difference.
     private const double Balanced = 0.1;
 
-    private readonly JobPlan _job;
+    private readonly JobContext _job;
     private readonly FormulaModel _model;
-    private readonly string _estimand;
+    private readonly Estimand _estimand;
     private readonly Selection _selection;
     private readonly CountCohort _cohort;
 
-    public PropensityWeights(JobPlan job, FormulaModel model, string estimand, Selection selection, CountCohort cohort)
+    public PropensityWeights(
+        JobContext job, FormulaModel model, Estimand estimand, Selection selection, CountCohort cohort)
     {
         _job = job;
         _model = model;
@@ -120,8 +121,8 @@ internal sealed class PropensityWeights : IAnalysis
             var untreated = isCertain ? 1 - treated : method.Family!.Predict(-rows.Score(row, point));
             var target = _estimand switch
             {
-                "ate" => 1,
-                "att" => treated,
+                Estimand.Ate => 1,
+                Estimand.Att => treated,
                 _ => treated * untreated,
             };
             weights[row] = target / (rows.Labels[row] == 1 ? treated : untreated);
@@ -140,8 +141,8 @@ internal sealed class PropensityWeights : IAnalysis
 
     private string DescribeEstimand() => _estimand switch
     {
-        "ate" => "the average treatment effect (inverse probability weights)",
-        "att" => "the average effect among the treated",
+        Estimand.Ate => "the average treatment effect (inverse probability weights)",
+        Estimand.Att => "the average effect among the treated",
         _ => "the average effect in the overlap population (overlap weights)",
     };
 
@@ -167,6 +168,7 @@ internal sealed class PropensityWeights : IAnalysis
         return isHidden ? Array.ConvertAll(values, _ => double.NaN) : values;
     }
 
+    [Finding("balance-totals")]
     private sealed record BalanceTotals(double[] Numbers);
 
     // The sums of one arm: rows, weights, squared weights. Then for each column: values, squares, weighted values.

@@ -1,11 +1,9 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Models;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 
@@ -34,11 +32,11 @@ internal sealed class RegressionReport
         _estimates = new Estimates(_method, _fit);
     }
 
-    private FormulaModel Model => _job.Settings.Model;
+    private FormulaModel Model => _job.Plan.Model;
 
     private StandardErrors Errors => _method.Errors;
 
-    private bool HasWeights => _job.Settings.Weights is not null || _job.Settings.Propensity is not null;
+    private bool HasWeights => _job.Plan.Weights is not null || _job.Plan.Propensity is not null;
 
     private IEnumerable<int> Columns => Enumerable.Range(0, _method.Columns);
 
@@ -57,7 +55,7 @@ internal sealed class RegressionReport
         result = result with { Methods = [.. result.Methods, .. DescribeTests()] };
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
         var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
-        if (_job.Settings.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
+        if (_job.Plan.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
             result = result.Warn(AnalysisFaults.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', "
                 + "but the formula has no such term. Add it to estimate its effect.");
         foreach (var term in Model.Formula.Terms)
@@ -69,7 +67,7 @@ internal sealed class RegressionReport
         if (!_estimates.IsConverged || _method.HasOwnIntercepts)
             return result;
         var counts = _job.Cohort.Read(_state);
-        return result with { Score = ScoreText.Write(_job, _design, _estimates, counts, _method.Family!) };
+        return result.WithScore(ScoreText.Write(_job, _design, _estimates, counts, _method.Family!));
     }
 
     private string? NameRatio() => _method.Family switch
@@ -139,7 +137,7 @@ internal sealed class RegressionReport
             yield return $"The reference categories are {string.Join(", ", references)}.";
         if (Model.Formula.Variables.Any(variable => variable.Spline is not null))
             yield return "ns() is a natural cubic spline with the given knots.";
-        if (_job.Settings.Weights is { } weights)
+        if (_job.Plan.Weights is { } weights)
             yield return $"Rows had the {EnumText.Of(_method.Weights)} weights '{weights.Name}'.";
     }
 

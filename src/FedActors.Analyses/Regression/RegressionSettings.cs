@@ -1,110 +1,69 @@
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Training;
-using FedActors.Protocol.Faults;
+using FedActors.Analyses.Fits;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Regression;
 
+/// <summary>The distribution of a regression's outcome.</summary>
+public enum RegressionFamily { Gaussian = 1, Binomial = 2, Poisson = 3, NegativeBinomial = 4, Cox = 5 }
+
+/// <summary>What the weights of a regression mean.</summary>
+public enum WeightMeaning { Frequency = 1, Sampling = 2, Precision = 3 }
+
+/// <summary>The standard errors that a job can ask for.</summary>
+public enum ErrorMethod { Model = 1, Hc0 = 2, Cluster = 3 }
+
+/// <summary>How a Cox model treats tied times.</summary>
+public enum TieMethod { Efron = 1, Breslow = 2 }
+
+/// <summary>The patients for whom propensity weights estimate an effect: all, the treated, or the overlap.</summary>
+public enum Estimand { Ate = 1, Att = 2, Overlap = 3 }
+
 /// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
-internal sealed record RegressionSettings(string FamilyName, FormulaModel Model)
+public sealed record RegressionSettings(
+    [Setting("The kind of regression: gaussian, binomial, poisson, negative-binomial or cox. Required.",
+        Example = "binomial")]
+    RegressionFamily Family,
+    [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"")]
+    string Formula)
 {
-    public Expression? Weights { get; private init; }
+    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight")]
+    public string? Weights { get; init; }
 
-    /// <summary>The model of the treatment; null without propensity weights.</summary>
-    public FormulaModel? Propensity { get; private init; }
+    [Setting("What the weights mean. frequency: a row stands for several equal observations. sampling: it was drawn "
+        + "with a known probability. precision: its outcome is measured more or less exactly.", Example = "sampling")]
+    public WeightMeaning? WeightsAre { get; init; }
 
-    /// <summary>ate, att or overlap.</summary>
-    public string Estimand { get; private init; } = "";
+    [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. Left out: hc0 with "
+        + "propensity, with sampling weights, and with precision weights outside gaussian. Else model.",
+        Example = "hc0")]
+    public ErrorMethod? Errors { get; init; }
 
-    public bool IsByHospital { get; private init; }
+    [Setting("cox: the method for tied times, efron or breslow. Left out: efron.", Example = "breslow")]
+    public TieMethod? Ties { get; init; }
 
-    public bool LeavesOneHospitalOut { get; private init; }
+    [Setting("binomial: Firth's correction.")]
+    public bool Firth { get; init; }
 
-    /// <exception cref="FaultException">A key is unknown or wrong, or does not fit another.</exception>
-    public static RegressionSettings Read(JobPlan job)
-    {
-        var keys = new AnalysisSettings(job, "family", "formula", "weights", "weights-are", "errors", "ties", "firth",
-            "propensity", "by-hospital", "leave-one-hospital-out");
-        var family = keys.ReadChoice("family", null, "gaussian", "binomial", "poisson", "negative-binomial", "cox");
-        var propensity = keys.ReadSection("propensity", "formula", "estimand");
-        var method = ReadMethod(keys, family);
-        var settings = new RegressionSettings(family, new FormulaModel(keys.ReadFormula("formula"), method))
-        {
-            Weights = keys.Has("weights") ? keys.ReadExpression("weights") : null,
-            Propensity = propensity is null ? null : ReadPropensity(propensity.ReadFormula("formula")),
-            Estimand = propensity?.ReadChoice("estimand", "ate", "ate", "att", "overlap") ?? "",
-            IsByHospital = keys.ReadSwitch("by-hospital"),
-            LeavesOneHospitalOut = keys.ReadSwitch("leave-one-hospital-out"),
-        };
-        settings.CheckCombination(keys, method);
-        return settings;
-    }
+    [Setting("Also publishes each hospital's own estimates under its name, with a forest plot.")]
+    public bool ByHospital { get; init; }
 
-    private static FitMethod ReadMethod(AnalysisSettings keys, string name)
-    {
-        Family? family = name switch
-        {
-            "gaussian" => new Family.Gaussian(),
-            "binomial" => new Family.Binomial(),
-            "cox" => null,
-            _ => new Family.Poisson(),
-        };
-        var weights = ReadWeightKind(keys);
-        // The errors of the model take weights for numbers of patients. Only a linear model is free of their unit.
-        var isRobust = keys.Has("propensity") || weights == WeightKind.Sampling
-            || (weights == WeightKind.Precision && family is not Family.Gaussian);
-        var errors = keys.ReadChoice("errors", isRobust ? "hc0" : "model", "model", "hc0", "cluster");
-        return new FitMethod(family, Columns: 0)
-        {
-            IsNegativeBinomial = name == "negative-binomial",
-            IsFirth = keys.ReadSwitch("firth"),
-            IsBreslow = keys.ReadChoice("ties", "efron", "efron", "breslow") == "breslow",
-            Errors = Enum.Parse<StandardErrors>(errors, ignoreCase: true),
-            Weights = weights,
-        };
-    }
+    [Setting("gaussian, binomial: tests how well the model predicts at a hospital that took no part.")]
+    public bool LeaveOneHospitalOut { get; init; }
 
-    private static WeightKind ReadWeightKind(AnalysisSettings keys)
-    {
-        if (!keys.Has("weights"))
-        {
-            keys.Forbid("weights-are", "the job has no weights");
-            return WeightKind.None;
-        }
-        if (!keys.Has("weights-are"))
-            throw keys.Refuse(InputFaults.MissingKey, "weights-are",
-                "The job does not say what its weights mean, and the standard errors depend on that.",
-                "Write weights-are = frequency if a row stands for several equal observations, sampling if it was "
-                + "drawn with a known probability, or precision if its outcome is measured more or less exactly.");
-        var kind = keys.ReadChoice("weights-are", null, "frequency", "sampling", "precision");
-        return Enum.Parse<WeightKind>(kind, ignoreCase: true);
-    }
+    [Setting("The job ends unless all hospitals together have this many patients for each coefficient. A hospital "
+        + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    public int PatientsPerCoefficient { get; init; } = CoefficientRule.UsualPatients;
 
-    private static FormulaModel ReadPropensity(Formula formula) =>
-        new(formula, new FitMethod(new Family.Binomial(), Columns: 0));
+    /// <summary>Null without propensity weights.</summary>
+    public PropensitySettings? Propensity { get; init; }
+}
 
-    private void CheckCombination(AnalysisSettings keys, FitMethod method)
-    {
-        var hasStrata = Model.Formula.HasHospitalStrata;
-        if (Weights is { Kind: ValueKind.Category })
-            keys.Forbid("weights", $"'{Weights.Name}' is a category");
-        if (!method.IsCox)
-            keys.Forbid("ties", "only a Cox model has tied times");
-        if (method.IsFirth && (FamilyName != "binomial" || hasStrata))
-            keys.Forbid("firth", "it needs family = binomial, and no strata(hospital)");
-        if (method is { IsFirth: true, Errors: StandardErrors.Hc0 or StandardErrors.Cluster })
-            keys.Forbid("firth", "it has no robust errors, and all weights but frequencies need those");
-        if (Propensity is not null)
-            keys.Forbid("weights", "the propensity model gives the weights");
-        if (Propensity is not null && method.Errors == StandardErrors.Model)
-            keys.Forbid("errors", "propensity weights need robust errors, so write hc0 or cluster");
-        if (method is { Weights: WeightKind.Sampling, Errors: StandardErrors.Model })
-            keys.Forbid("errors", "sampling weights need robust errors, so write hc0 or cluster");
-        if (method is { IsCox: true, Weights: WeightKind.Frequency, Errors: StandardErrors.Hc0 })
-            keys.Forbid("errors", "a Cox model would take each row for one patient, whatever its frequency");
-        var predictsElsewhere = FamilyName is "binomial" or "gaussian" && !hasStrata && !method.IsFirth;
-        if (LeavesOneHospitalOut && (!predictsElsewhere || Propensity is not null))
-            keys.Forbid("leave-one-hospital-out",
-                "it needs family = binomial or gaussian, without strata(hospital), firth and propensity");
-    }
+/// <summary>The section <c>propensity</c> of a regression.</summary>
+public sealed record PropensitySettings(
+    [Setting("The logistic regression of the treatment. Its fit gives each row a weight.",
+        Example = "\"arm ~ age + sex\"")]
+    string Formula)
+{
+    [Setting("The effect to estimate. ate: among all patients. att: among the treated. overlap: overlap weights.")]
+    public Estimand Estimand { get; init; } = Estimand.Ate;
 }

@@ -1,8 +1,7 @@
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
-using FedActors.Core.Numerics;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
@@ -14,7 +13,7 @@ internal static class ScoreText
     public static Score Write(
         RegressionJob regression, Design design, Estimates estimates, CohortCounts counts, Family family)
     {
-        var model = regression.Settings.Model;
+        var model = regression.Plan.Model;
         var summands = design.Columns.Index().Where(column => estimates.Exists(column.Index))
             .Select(column => column.Item.Factors.Select(factor => factor.Code)
                 .Prepend(NumberText.Of(estimates.Read(column.Index))))

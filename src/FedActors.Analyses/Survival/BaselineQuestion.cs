@@ -10,10 +10,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Fits;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Numerics;
 
@@ -23,6 +24,7 @@ namespace FedActors.Analyses.Survival;
 /// <param name="Times">Ascending. Between two times, the hazard stays the same.</param>
 /// <param name="CumulativeHazard">The sum of the hazard until each time.</param>
 /// <param name="Horizon">The time for which <c>predict</c> gives the risk.</param>
+[Finding("baseline")]
 public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<double> CumulativeHazard, double Horizon)
 {
     /// <summary>The cumulative hazard until a time.</summary>

@@ -1,12 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Survival;
@@ -107,5 +104,6 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         return new ResultCurve(name, ["time", name, .. Further], [.. points]);
     }
 
+    [Finding("grid-counts")]
     private sealed record GridCounts(double[] Numbers);
 }

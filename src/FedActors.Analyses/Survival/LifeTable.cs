@@ -4,7 +4,7 @@
 //            equals the infinitesimal jackknife of R's survfit.
 //  Source:   Kaplan, Meier, JASA 1958;53:457; Aalen, Johansen, Scand. J. Stat. 1978;5:141.
 
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Numerics;
 
 namespace FedActors.Analyses.Survival;
 

@@ -2,12 +2,10 @@ using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Questions;
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 
 //  The stratified log-rank test
@@ -112,5 +110,6 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
         }
     }
 
+    [Finding("log-rank-totals")]
     private sealed record LogRankTotals(double[] Numbers);
 }

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -16,18 +18,15 @@ namespace FedActors.Analyses.Survival;
 /// </summary>
 internal sealed class SurvivalJob
 {
-    public const string Name = "survival";
-
     private const int MostTimes = 1000, MostGroups = 50;
 
     private readonly Grouping _grouping;
 
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
-    public SurvivalJob(JobPlan job)
+    public SurvivalJob(SurvivalSettings settings, JobContext job)
     {
         Job = job;
-        var keys = new AnalysisSettings(job, "formula", "times");
-        Formula = keys.ReadFormula("formula");
+        Formula = Formula.Parse(settings.Formula, "formula", new DataDictionary(job.Dictionary));
         Outcome = SurvivalOutcome.Bind(Formula);
         if (Outcome.Start is not null)
             throw Formula.Refuse(
@@ -37,9 +36,12 @@ internal sealed class SurvivalJob
         _grouping = new Grouping("formula", [.. Formula.Variables.Select(BindGroup)]);
         if (_grouping.Cells > MostGroups)
             throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
-        Times = ReadTimes(keys);
+        Times = settings.Times;
+        if (!Times.IsEmpty)
+            CheckTimes();
         if (Times.IsEmpty && _grouping.Variables.Length == 0)
-            throw keys.Refuse(InputFaults.MissingKey, "times", "A curve needs times.", "Write times = [30, 90, 180].");
+            throw SettingFault.Refuse(
+                InputFaults.MissingKey, "times", "A curve needs times.", "Write times = [30, 90, 180].");
         Selection.Need("formula", Outcome);
         Selection.Need("formula", _grouping.Variables.Concat(Formula.Strata).Select(variable => variable.Value));
         Selection.Count(_grouping);
@@ -48,7 +50,7 @@ internal sealed class SurvivalJob
         Cohort = new CountCohort(job, Selection) { Check = RequireSingleRows };
     }
 
-    public JobPlan Job { get; }
+    public JobContext Job { get; }
 
     public Formula Formula { get; }
 
@@ -111,21 +113,21 @@ internal sealed class SurvivalJob
         return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
     }
 
-    private ImmutableArray<double> ReadTimes(AnalysisSettings keys)
+    private void CheckTimes()
     {
-        var texts = keys.ReadList("times");
-        if (texts.IsEmpty)
-            return [];
         if (Outcome.Time.Column is not { Type: ColumnType.Number } column)
             throw Formula.Refuse(
                 "With times, the time in Surv() must be a column of numbers.", "Name the column alone.");
-        if (texts.Select(text => Cuts.Check(column, text)).FirstOrDefault(fault => fault is not null) is { } objection)
-            throw keys.Refuse(objection.Number, "times", objection.What, objection.Fix);
-        ImmutableArray<double> times = [.. texts.Select(Cuts.Read)];
-        if (times.Length > MostTimes || times[0] < 0 || !times.SequenceEqual(times.Distinct().Order()))
-            throw keys.Refuse(InputFaults.ValueOutOfRange, "times", "The times do not rise from 0 on, or are too many.",
+        foreach (var time in Times)
+        {
+            if (Cuts.Check(column, time.ToString("R", CultureInfo.InvariantCulture)) is { } objection)
+                throw SettingFault.Refuse(objection.Number, "times", objection.What, objection.Fix);
+        }
+
+        if (Times.Length > MostTimes || !Times.SequenceEqual(Times.Distinct().Order()))
+            throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "times",
+                "The times do not rise from 0 on, or are too many.",
                 $"List up to {MostTimes} different times, the smallest first.");
-        return times;
     }
 
     private static void RequireSingleRows(CohortCounts counts)

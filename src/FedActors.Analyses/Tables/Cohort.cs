@@ -59,7 +59,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     public bool HasPatientIds => PatientIds is not null;
 
     /// <summary>The query's column patient; null if it has none.</summary>
-    internal Column? PatientIds { get; private init; }
+    public Column? PatientIds { get; private init; }
 
     /// <summary>For each row, its patient's <see cref="KeyedHoldout.Place(IReadOnlyList{string})">place</see>. Null if
     /// the column held_out decides.</summary>

@@ -10,7 +10,7 @@
 
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
 using MathNet.Numerics.Statistics;
 
@@ -64,9 +64,22 @@ public static partial class ColumnChecks
         word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or "."
             or ['.', >= 'A' and <= 'Z'];                                        // Stata and SAS
 
+    /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
+    /// <param name="records">The hospital's training records.</param>
+    public static IEnumerable<string> ListSuspicions(Preparation preparation, Records records)
+    {
+        var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
+        return from input in preparation.Inputs
+               let column = records.Table.Find(input.Column)!
+               let why = Suspicion(column, preparation.Target, records.Table, rows, firstRows)
+                   ?? NearCopy(column, preparation.Target, records.Table, rows)
+               where why is not null
+               select $"'{input.Column}' {why}. Ask the researchers whether the job needs it.";
+    }
+
     /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
     /// </summary>
-    internal static bool IsGapAmongNumbers(string word) =>
+    public static bool IsGapAmongNumbers(string word) =>
         IsMissingMark(word) || word.ToUpperInvariant() is "-" or "--" or "–" or "N.A." or "K.A." or @"\N";
 
     /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
@@ -354,7 +367,7 @@ public static partial class ColumnChecks
         }
     }
 
-    internal static bool IsNumberOfPerson(Column column, int[] rows)
+    public static bool IsNumberOfPerson(Column column, int[] rows)
     {
         var (seen, least, most) = (new HashSet<double>(), double.PositiveInfinity, double.NegativeInfinity);
         var (missing, repeated) = (0, 0);

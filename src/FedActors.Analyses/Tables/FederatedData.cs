@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -9,7 +9,7 @@ using System.Text;
 namespace FedActors.Analyses.Tables;
 
 /// <summary>The characters in which a text differs from an expected text that looks the same.</summary>
-internal sealed class LookAlikes
+public sealed class LookAlikes
 {
     private const int FewestForAnyCharacter = 3;
 

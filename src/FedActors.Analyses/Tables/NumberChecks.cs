@@ -10,7 +10,7 @@ using System.Text.RegularExpressions;
 namespace FedActors.Analyses.Tables;
 
 /// <summary>Finds columns whose mean and deviation would mean nothing.</summary>
-internal static partial class NumberChecks
+public static partial class NumberChecks
 {
     // Skewed values, such as costs, have smaller gaps between them.
     private const double Factor = 5;

@@ -1,19 +1,21 @@
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Faults;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tables;
 
 /// <summary>The columns of a query with a special meaning. All other columns can be inputs.</summary>
-internal sealed partial class PatientRoles
+public sealed partial class PatientRoles
 {
     /// <summary>The patient's hospital. Only a simulation has this column. A patient without a hospital only tests
     /// models.</summary>
     public const string Hospital = "hospital";
 
     /// <summary>Whose record a row is. Without this column, each row is a patient.</summary>
-    public const string Patient = PatientSource.PatientColumn;
+    public const string Patient = "patient";
+
+    /// <summary>Names a file for each row, such as an image.</summary>
+    public const string File = "file";
 
     /// <summary>
     /// Whether the patient only tests models. Without this column, a keyed hash of the patient decides.

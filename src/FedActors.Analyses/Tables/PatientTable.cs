@@ -1,12 +1,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Faults;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tables;
 
@@ -70,14 +65,6 @@ public sealed class PatientTable
     /// <summary>The share of positive records at all hospitals together; null if no statistics gave it.</summary>
     public double? OutcomeShare { get; init; }
 
-    /// <summary>Why a model of this plan cannot use the table; null if it can. Looks at names and kinds only.</summary>
-    public Fault? Misfit(ModelPlan plan) =>
-        plan.Features.SequenceEqual(FeatureNames) && plan.Outcome == Outcomes.Kind
-            && (plan.Outcome != OutcomeKind.Class || plan.Classes.Length == Outcomes.Classes)
-            ? null
-            : new Fault(AnalysisFaults.HospitalUnfit, "The job has other inputs, or another target, than this table.",
-                "job.inputs", "Let every hospital prepare the same columns.");
-
     public Outcomes Outcomes { get; }
 
     /// <summary>How much each row counts in an exact fit; null if each counts once.</summary>
@@ -98,9 +85,6 @@ public sealed class PatientTable
 
     /// <summary>The number of rows with label 1: those with the condition or with an event.</summary>
     public int Positives => Labels.Count(1.0);
-
-    /// <summary>A model's answers for these rows, with their outcomes and patients.</summary>
-    public Predictions Pair(ReadOnlyMemory<double> answers) => new(answers, Outcomes) { Patients = UnitOfRow };
 
     /// <summary>The number of patients. Privacy protects patients, not rows. The number of rows is the same, unless
     /// patients have several rows.</summary>

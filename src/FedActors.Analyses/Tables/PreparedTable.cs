@@ -3,11 +3,10 @@
 //      category:  one input for each value but the first: 1 if the row has it, else 0.
 
 using System.Runtime.CompilerServices;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tables;
 
@@ -62,7 +61,7 @@ public static class PreparedTable
     {
         if (columns.Where(name => table.Find(name) is null).Distinct().ToList() is not [var missing, .. var others])
             return ColumnChecks.DateFault(columns.Select(name => table.Find(name)!), "job.inputs");
-        var nearest = Core.Numerics.NearestName.Of(
+        var nearest = NearestName.Of(
             missing, table.Columns.Select(column => column.Name).Except(columns, StringComparer.OrdinalIgnoreCase));
         return new Fault(AnalysisFaults.HospitalUnfit,
             $"The job needs a column '{missing}', which the query does not return."

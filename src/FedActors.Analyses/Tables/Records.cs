@@ -1,4 +1,4 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Inputs;
 
 namespace FedActors.Analyses.Tables;
 
@@ -61,7 +61,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     }
 
     /// <summary>The records whose row of the table is kept.</summary>
-    internal Records Where(Func<int, bool> isKept)
+    public Records Where(Func<int, bool> isKept)
     {
         var kept = Map(isKept);
         if (!kept.AsSpan().Contains(false))

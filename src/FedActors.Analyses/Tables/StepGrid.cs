@@ -7,7 +7,7 @@
 namespace FedActors.Analyses.Tables;
 
 /// <summary>The multiples of a step, as the decimal numbers that a job writes.</summary>
-internal sealed class StepGrid
+public sealed class StepGrid
 {
     // Two to four units in the last place of single precision.
     private const double Rounding = 1.0 / (1 << 22);

@@ -31,13 +31,13 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
         this with { Columns = Columns.RemoveAll(column => dictionary.Find(column.Name) is null) };
 
     /// <summary>The table with a change to some of its columns of text.</summary>
-    internal Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
+    public Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
     {
         Columns = [.. Columns.Select(column => column.IsText && which(column) ? change(column) : column)],
     };
 
     /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
-    internal static double AnswerOf(string word) => word.ToUpperInvariant() switch
+    public static double AnswerOf(string word) => word.ToUpperInvariant() switch
     {
         "TRUE" or "YES" => 1,
         "FALSE" or "NO" => 0,
@@ -84,29 +84,29 @@ public sealed partial class Column
 
     /// <param name="blocks">One number for each row, and then anything; NaN if it is missing. Each block but the last
     /// has <see cref="RowsInBlock"/> rows. Owned by the column from now on.</param>
-    internal Column(double[][] blocks, string name) => (Name, _numbers, Words) = (name, blocks, []);
+    public Column(double[][] blocks, string name) => (Name, _numbers, Words) = (name, blocks, []);
 
     /// <param name="codes">The index of each row's word; -1 if it is missing. Owned by the column from now on.</param>
     /// <param name="words">All different words.</param>
     public Column(string name, int[] codes, ImmutableArray<string> words) =>
         (Name, _codes, Words) = (name, codes, words);
 
-    internal static int RowsInBlock => 1 << BlockBits;
+    public static int RowsInBlock => 1 << BlockBits;
 
     public string Name { get; }
 
     /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
-    internal bool HadPoints { get; init; }
+    public bool HadPoints { get; init; }
 
     /// <summary>The first rows whose word had spaces around it. The database may take such a word for
     /// text.</summary>
-    internal IReadOnlyList<int> PaddedRows { get; init; } = [];
+    public IReadOnlyList<int> PaddedRows { get; init; } = [];
 
     /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
     public bool HoldsDates { get; init; }
 
-    /// <summary>Whether this is the column <see cref="PatientSource.FileColumn"/>. It is never an input.</summary>
-    public bool NamesFiles => IsText && Name.Equals(PatientSource.FileColumn, StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether this is the column <see cref="PatientRoles.File"/>. It is never an input.</summary>
+    public bool NamesFiles => IsText && Name.Equals(PatientRoles.File, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether the values name files or folders for a training program.</summary>
     public bool HoldsPaths => NamesFiles || Declared == ColumnType.File;
@@ -115,7 +115,7 @@ public sealed partial class Column
     public ColumnType? Declared { get; init; }
 
     /// <summary>Whether the database returned true and false. It also reads yes, no, T and F in this way.</summary>
-    internal bool HadTruthValues { get; init; }
+    public bool HadTruthValues { get; init; }
 
     /// <summary>Whether the database returned text.</summary>
     public bool IsText => _numbers is null;
@@ -149,7 +149,7 @@ public sealed partial class Column
         : !HasZeroInFront(one.First) && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
 
     /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
-    internal bool HasOnlyPlainNumbers =>
+    public bool HasOnlyPlainNumbers =>
         NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasZeroInFront);
 
     private static bool HasZeroInFront(string word) => word is ['0', >= '0' and <= '9', ..];
@@ -161,7 +161,7 @@ public sealed partial class Column
     public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words);
 
     /// <summary>The same column, if the database and not the query made text of it.</summary>
-    internal Column AsGuessedText() =>
+    public Column AsGuessedText() =>
         new(Name, _codes, Words) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
 
     /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
@@ -177,7 +177,7 @@ public sealed partial class Column
     /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
     /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    internal void Numbers(ReadOnlySpan<int> rows, Span<double> into)
+    public void Numbers(ReadOnlySpan<int> rows, Span<double> into)
     {
         for (var i = 0; i < rows.Length; i++)
             into[i] = Number(rows[i]);
@@ -185,7 +185,7 @@ public sealed partial class Column
 
     /// <summary>The smallest and the largest number; NaN if there is none.</summary>
     /// <param name="all">The number of rows in the table.</param>
-    internal Tuple<double, double> Range(int all)
+    public Tuple<double, double> Range(int all)
     {
         if (_range is not null)
             return _range;
@@ -257,10 +257,10 @@ public sealed partial class Column
     }
 
     /// <summary>Whether a comma can mean decimals or thousands, as in 7,411.</summary>
-    internal static bool HasUnclearComma(string word) => EnglishThousands().IsMatch(word);
+    public static bool HasUnclearComma(string word) => EnglishThousands().IsMatch(word);
 
     /// <summary>Whether a word is a number as <see cref="Text"/> spells it: 1, but not 1.0 or 01.</summary>
-    internal static bool IsShortestNumber(string word) =>
+    public static bool IsShortestNumber(string word) =>
         NumberOf(word) is var number && !double.IsNaN(number)
         && number.ToString("R", CultureInfo.InvariantCulture) == word;
 

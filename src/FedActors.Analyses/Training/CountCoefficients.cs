@@ -1,5 +1,6 @@
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Regression;
+using FedActors.Analyses.Models;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 

@@ -1,3 +1,7 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Steps;
+
 namespace FedActors.Analyses.Training;
 
 /// <summary>
@@ -7,7 +11,8 @@ namespace FedActors.Analyses.Training;
 /// <param name="Round">The round of training that gave the model; 0 for the initial model.</param>
 /// <param name="Value">The job's metric for this model; NaN if no model was evaluated.</param>
 /// <param name="Worse">How many later evaluations found no better model.</param>
-/// <param name="IsKept">Whether <see cref="Studies.State.Kept"/> holds the model's weights during the training.</param>
+/// <param name="IsKept">Whether <see cref="State.Kept"/> holds the model's weights during the training.</param>
+[Finding("model-selection")]
 public sealed record ModelSelection(int Round, double Value, int Worse, bool IsKept)
 {
     public static ModelSelection None { get; } = new(0, double.NaN, 0, IsKept: false);
@@ -28,19 +33,19 @@ public sealed record ModelSelection(int Round, double Value, int Worse, bool IsK
     /// would win because the hardest patients were missing. So the evaluation with more cases decides.</summary>
     /// <param name="value">NaN if the metric is undefined, for example without cases. Nothing changes then.</param>
     /// <param name="cases">The patients or records behind the value.</param>
-    public ModelSelection After(int round, double value, double cases, EvaluationPlan plan)
+    public ModelSelection After(int round, double value, double cases, Metric metric, KeptModel keep)
     {
         if (double.IsNaN(value))
             return this;
         if (cases < Cases)
             return this with { Incomplete = Incomplete + 1 };
-        var isKept = plan.Keep == KeptModel.Best;
+        var isKept = keep == KeptModel.Best;
         var latest = new ModelSelection(round, value, Worse: 0, isKept) { Cases = cases, Incomplete = Incomplete };
         if (double.IsNaN(Value))
             return latest;
         if (cases > Cases)
             return latest with { Incomplete = Incomplete + 1 + Worse };
-        var isBetter = plan.Metric.IsHigherBetter ? value > Value : value < Value;
+        var isBetter = metric.IsHigherBetter ? value > Value : value < Value;
         return isBetter ? latest : this with { Worse = Worse + 1 };
     }
 }

@@ -1,185 +1,133 @@
-using System.Collections.Immutable;
-using System.Text.Json;
 using FedActors.Analyses.Faults;
-using FedActors.Core.Dictionaries;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Faults;
+using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Training;
 
 /// <summary>
-/// The rules that every plan must keep. The reader of job files applies them, and each hospital applies them again
-/// before its trainer sees the plan. A changed hub could otherwise send a plan that fails for one chosen patient. The
-/// failure would reveal this patient, and no noise would hide it.
+/// The rules that every training must keep. Each hospital applies them itself, before its trainer sees the job. A
+/// hand-written job could otherwise fail for one chosen patient. The failure would reveal this patient, and no noise
+/// would hide it.
 /// </summary>
 public static class PlanRules
 {
-    /// <summary>Why a hospital refuses this plan; null if the plan passes. The answer depends on the plan alone.
-    /// </summary>
-    public static Fault? FaultOf(JobPlan plan) => Objection(plan) is { } what
-        ? new Fault(AnalysisFaults.HospitalUnfit, $"The hub's plan is faulty: {what}.", "job",
-            "Use the same version of FedActors at the hub and at the hospital. If the error stays, the hub may be "
-                + "dishonest: tell the federation's office.")
-        : null;
-
-    /// <summary>The settings that do not fit together. Each fault names its key below <c>job</c>.</summary>
-    /// <exception cref="JsonException">The model's preparation cannot be read.</exception>
-    public static IEnumerable<Fault> Conflicts(JobPlan plan) =>
-        OfTraining(plan.Training, plan.Model.Kind).Concat(OfSums(plan)).Concat(OfColumns(plan.Model))
-            .Concat(CheckMetrics(plan)).Concat(CheckStatistics(plan.Model.Statistics));
-
-    private static IEnumerable<Fault> CheckStatistics(ImmutableArray<string> patterns)
+    /// <summary>The settings that do not fit together. The answer depends on the job alone.</summary>
+    public static IEnumerable<Fault> FindFaults(TrainingJob job)
     {
-        var excess = patterns.Length > NamePattern.MostPatterns
-            ? $"The list has more than {NamePattern.MostPatterns} entries."
-            : NamePattern.FindExcess(patterns);
-        if (excess is not null)
-            yield return new Fault(InputFaults.ValueOutOfRange, excess, "model.statistics",
-                "Write a few short patterns, such as \"*running_mean\".");
+        // The other rules need a sound model.
+        if (ModelRules.FindFaults(job).ToList() is [_, ..] ofModel)
+            return ofModel;
+        var ofNoise = job.HasNoise ? CheckNoise(job) : [];
+        var ofSelection = job.Evaluation.Selects ? CheckSelection(job) : [];
+        return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise);
     }
 
-    private static string? Objection(JobPlan plan)
+    private static IEnumerable<Fault> CheckAlgorithm(TrainingJob job)
     {
-        try
-        {
-            return SettingOutOfRange(plan) ?? OtherAlgorithm(plan) ?? Contradiction(plan.Model)
-                ?? Conflicts(plan).Select(fault => $"{fault.Where} does not fit the other settings").FirstOrDefault();
-        }
-        catch (JsonException)
-        {
-            return "the description of the model cannot be read";
-        }
-    }
-
-    // A policy gives upper limits. A negative number would pass them.
-    private static string? SettingOutOfRange(JobPlan plan) => plan.Parts()
-        .SelectMany(part => SettingFields.Of(part.GetType())
-            .Where(field => field.Setting is { } setting && field.Property.GetValue(part) switch
-            {
-                int number => !setting.Allows(number),
-                long number => !setting.Allows(number),
-                double number => !setting.Allows(number),
-                TimeSpan time => !setting.Allows(time.TotalSeconds),
-                ImmutableArray<int> numbers => !numbers.All(number => setting.Allows(number)),
-                Enum name => !Enum.IsDefined(name.GetType(), name),
-                _ => false,
-            }))
-        .Select(field => $"{field.Key} is out of range").FirstOrDefault();
-
-    // A policy allows algorithms by their names. But the model's kind and the robust rule decide what a hospital sends.
-    private static string? OtherAlgorithm(JobPlan plan) => plan.Training is { Algorithm: var named, Robust: var robust }
-        && (plan.Model.Kind == ModelKind.None && !plan.IsSum || plan.IsSum == (plan.Analysis == JobPlan.Train)
-            || robust?.Rule != (named.IsRobust() ? named : null))
-        ? $"it says {EnumText.Of(named)}, but its other settings belong to another algorithm"
-        : null;
-
-    private static string? Contradiction(ModelPlan model)
-    {
-        if (!ModelTraits.Of(model.Kind).Outcomes.Contains(model.Outcome))
-            return "the model cannot learn its kind of target";
-        if (!ProgramSetting.AreValid(model.Settings))
-            return "the program's settings are not a few numbers, booleans and short names";
-        if (model.Kind == ModelKind.None || model.Meaning.IsEmpty)
-            return null;
-        var preparation = Preparation.Of(model);
-        if (!preparation.Inputs.All(input =>
-            Enum.IsDefined(input.Kind) && Enum.IsDefined(input.Transform) && Enum.IsDefined(input.Missing)))
-            return "an input has an unknown kind, transform or rule for missing values";
-        var (target, prepared) = (preparation.Target, preparation.In(model));
-        var isSurvival = model.Outcome == OutcomeKind.Survival;
-        var hasOneColumn = model.Outcome is OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real;
-        return preparation.Inputs.SelectMany(input => input.Values).Concat(target.Classes).Any(word => word is null)
-            ? "a category has a value without a name"
-            : (target.Column.Length > 0, target.Time.Length > 0, target.Event.Length > 0)
-                != (hasOneColumn, isSurvival, isSurvival)
-            ? "the columns of the target do not fit its kind"
-            : prepared.Outcome != model.Outcome || !prepared.Classes.SequenceEqual(model.Classes)
-                || prepared.Features.Length != model.Features.Length
-            ? "the model has other inputs or another target than the preparation"
-            : null;
-    }
-
-    private static IEnumerable<Fault> OfTraining(TrainingPlan training, ModelKind kind)
-    {
-        var (algorithm, layers) = (training.Algorithm, training.LocalLayers);
-        if (layers.Distinct().Count() < layers.Length)
-            yield return new Fault(InputFaults.DuplicateName, "A layer appears twice.",
-                "training.local-layers", "Name each layer once.");
-        if (layers.Length > 0 && algorithm is Algorithm.Newton or Algorithm.Scaffold)
-            yield return new Fault(InputFaults.NotAllowedTogether,
-                $"{EnumText.Of(algorithm)} needs every layer in the sum, so no layer can stay at the hospitals.",
-                "training.local-layers", "Remove local-layers, or use fedavg.");
-        if (algorithm == Algorithm.Newton && !ModelTraits.Of(kind).HasHessian)
-            yield return new Fault(InputFaults.NotAllowedTogether,
-                $"newton needs second derivatives, which {EnumText.Of(kind)} does not support.",
-                "training.algorithm", "Use fedavg, or choose another model.");
-        if (kind == ModelKind.External && algorithm is Algorithm.Scaffold or Algorithm.FedProx)
-            yield return new Fault(InputFaults.NotAllowedTogether,
-                $"{EnumText.Of(algorithm)} changes the steps of the training. A program takes its steps itself.",
-                "training.algorithm",
+        const string Key = "training.algorithm";
+        // A policy allows algorithms by their names, and lets every job pass that trains nothing.
+        if (job.OnlyTests)
+            yield return Conflict(Key, "sum trains no model.", "Use fedavg, or choose another analysis.");
+        if (job.IsExactFit && !ModelTraits.Of(job.Model.Kind).HasHessian)
+            yield return Conflict(Key,
+                $"newton needs second derivatives, which {EnumText.Of(job.Model.Kind)} does not support.",
+                "Use fedavg, or choose another model.");
+        if (job.IsExactFit && job.SecureAggregation.RingBits == 32)
+            yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
+                "Set ring-bits = 64, or remove the key.");
+        if (job.Model.IsProgram && job.Training.Algorithm == Algorithm.FedProx)
+            yield return Conflict(Key, "fedprox changes the steps of the training. A program takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
+        if (job.Training.BatchSize == 0)
+            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, "training.batch-size",
+                "A batch needs a patient.", "Write a number from 1 on, or full.");
     }
 
-    private static IEnumerable<Fault> OfSums(JobPlan plan)
+    private static IEnumerable<Fault> CheckSelection(TrainingJob job)
     {
-        var (secure, training) = (plan.SecureAggregation, plan.Training);
-        if (training.Algorithm == Algorithm.Newton && secure.RingBits == 32)
-            yield return new Fault(InputFaults.NotAllowedTogether, "newton needs more precision than 32 bits.",
-                "secure-aggregation.ring-bits", "Set ring-bits = 64, or remove the key.");
-        if (secure.Enabled && plan.Cohort.Minimum < 3)
-            yield return new Fault(InputFaults.NotAllowedTogether,
-                $"A secure sum of {plan.Cohort.Minimum} hides nothing: each of two hospitals can subtract its own "
-                    + "update and see the other's.",
-                "cohort.minimum", "Set it to 3 or more.");
-        if (secure.Enabled && training.Robust is not null)
-            yield return new Fault(FaultNumber.NeedsSingleUpdates,
-                $"The algorithm '{EnumText.Of(training.Algorithm)}' needs every hospital's single update, but secure "
-                    + "aggregation hides them.",
-                "training.algorithm",
-                "Use an algorithm that only needs sums (fedavg, scaffold, ...). Or set secure-aggregation.enabled = "
-                    + "off if all hospitals agree.");
-        // The privacy proof needs one update per round that depends only on the round's model.
-        if (plan.Privacy.Mode != PrivacyMode.Off && (training.Robust is not null || training.KeepsOwnState))
-            yield return new Fault(InputFaults.NotAllowedTogether,
-                "Differential privacy is not supported for algorithms that keep state at the hospital or compare "
-                    + "updates.",
-                "privacy.mode",
-                "Use an algorithm without local state (fedavg, fedprox, ...) and no local layers, or set "
-                    + "privacy.mode = off.");
-        if (plan.Analysis != JobPlan.Describe)
-            yield break;
-        if (plan.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
-            yield return new Fault(InputFaults.NotAllowedTogether,
-                "Statistics protect patients with noise that the hospitals share.",
-                "privacy.mode", "Set mode = patient-distributed, or off for exact sums.");
+        const string Purpose = "To keep the best model or to stop early, a job";
+        var key = job.Evaluation.Keep == KeptModel.Best ? "evaluation.keep" : "evaluation.patience";
+        if (!job.HospitalsEvaluate)
+            yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
+                "Set evaluation.by-hospitals = on and privacy.mode = off, or keep = last and patience = off.");
+        if (job.Job.Cohort.Fraction < 1)
+            yield return Conflict("cohort.fraction",
+                $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",
+                "Set it to 1, or set evaluation.keep = last and patience = off.");
+        if (job.ListMetrics().IsEmpty)
+            yield return Conflict("evaluation.metrics", $"{Purpose} needs a metric.",
+                "Declare a metric that the program sends, or name a target.");
     }
 
-    private static IEnumerable<Fault> CheckMetrics(JobPlan plan)
+    // Settings for which there is no proof of privacy.
+    private static IEnumerable<Fault> CheckNoise(TrainingJob job)
     {
-        const string Key = "evaluation.metrics";
-        var metrics = plan.Evaluation.Metrics;
-        if (!metrics.IsEmpty && !plan.Model.IsProgram)
-            yield return new Fault(InputFaults.NotAllowedTogether, "Only the hospitals' own program computes metrics.",
-                Key, "Remove them, or set model.kind = external.");
-        if (metrics.Length > Metric.MostDeclared || metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length)
-            yield return new Fault(InputFaults.ValueOutOfRange,
-                $"A job can declare {Metric.MostDeclared} metrics, each of them once.", Key, "Remove some metrics.");
-        foreach (var objection in metrics.Select(metric => metric.CheckDeclaration()).OfType<string>())
-            yield return new Fault(InputFaults.ValueOutOfRange, objection, Key,
-                "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
+        var ofMode = job.Privacy.Mode == PrivacyMode.Hospital ? CheckWholeHospitals(job.Privacy) : CheckClipping(job);
+        foreach (var fault in ofMode)
+            yield return fault;
+        if (job.Privacy.EvaluationShare != 0 && !CanEvaluateWithNoise(job))
+            yield return NeedOthers("evaluation-share",
+                "An evaluation with noise needs a table with a target of yes or no, a mode that protects patients, "
+                    + "and epsilon instead of noise-multiplier.", "Remove evaluation-share.");
+        if (job.IsExactFit)
+            yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
+                "Set job.training.algorithm = fedavg, or mode = off.");
+        if (job.Training.BatchSize is { } size)
+            yield return NeedOthers("sampling-rate",
+                $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
+                    + "samples.",
+                "Set job.training.batch-size = full, and set job.privacy.sampling-rate to the share of patients in a "
+                    + "step.");
     }
 
-    // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
-    private static IEnumerable<Fault> OfColumns(ModelPlan model)
+    private static IEnumerable<Fault> CheckClipping(TrainingJob job)
     {
-        if (model.Kind == ModelKind.None)
-            return [];
-        var (inputs, target) = Preparation.Of(model);
-        return inputs.Select(input => input.Column).Concat(target.Columns).Where(column => column.Length > 0)
-            .CountBy(column => column, StringComparer.OrdinalIgnoreCase).Where(column => column.Value > 1)
-            .Select(column => new Fault(InputFaults.DuplicateName, $"The job uses the column '{column.Key}' twice.",
-                "inputs", "Name each input once. The target cannot be an input too."));
+        var model = job.Model;
+        if (model.IsProgram)
+            yield return RefuseMode(
+                "The node cannot limit what one patient adds to the result of a program. So its noise cannot protect "
+                    + "single patients.",
+                "Set mode = hospital or off, or train a model of FedActors. See docs/trainers.md.");
+        if (!ModelTraits.Of(model.Kind).IsAdditive)
+            yield return RefuseMode(
+                $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
+                    + "clipped.",
+                "Train a model such as logistic-regression, or set mode = hospital or off.");
+        if (model.Kind == ModelKind.Mlp && model.Layout.Length > ExactSums.MostDimension)
+            yield return RefuseMode(
+                $"The mlp has {model.Layout.Length} weights. Clipped gradients can be added in single precision only up "
+                    + $"to {ExactSums.MostDimension} weights.",
+                "Train a smaller network, or set mode = hospital or off.");
     }
+
+    private static IEnumerable<Fault> CheckWholeHospitals(PrivacyPlan privacy)
+    {
+        if (privacy.PatientId is not null)
+            yield return NeedOthers("patient-id",
+                "Mode hospital protects whole hospitals and does not tell patients apart.", "Remove patient-id.");
+        if (privacy.SamplingRate != 1)
+            yield return NeedOthers("sampling-rate",
+                "In mode hospital, all patients train in each round. So a sampling rate would lower the charged "
+                    + "epsilon, but protect nobody.", "Remove sampling-rate.");
+    }
+
+    private static bool CanEvaluateWithNoise(TrainingJob job) => job is
+    {
+        Model: { Kind: ModelKind.LogisticRegression or ModelKind.Mlp, Outcome: OutcomeKind.Binary },
+        Privacy: { Epsilon: not null, Mode: not PrivacyMode.Hospital },
+    };
+
+    private static Fault Conflict(string key, string what, string fix) =>
+        SettingFault.Describe(InputFaults.NotAllowedTogether, key, what, fix);
+
+    private static Fault NeedOthers(string key, string what, string fix) =>
+        SettingFault.Describe(PrivacyFaults.ModeNeedsOtherSettings, $"privacy.{key}", what, fix);
+
+    private static Fault RefuseMode(string what, string fix) =>
+        SettingFault.Describe(TrainingFaults.PrivacyNotTrained, "privacy.mode", what, fix);
 }

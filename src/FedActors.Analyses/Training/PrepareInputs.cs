@@ -1,66 +1,76 @@
-using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Faults;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
 /// <summary>
 /// One sum decides the scales that a training leaves open, and counts its patients if the job does not give their
-/// number. Later parts get the completed job from <see cref="PlanIn"/>.
+/// number. It follows <see cref="CountGroups"/>. Later parts get the completed job from <see cref="JobIn"/>.
 /// </summary>
-/// <param name="allowedIn">The job without its small groups.</param>
-public sealed class PrepareInputs(JobPlan job, Func<State, JobPlan> allowedIn) : IAnalysis
+public sealed class PrepareInputs(TrainingJob job) : IAnalysis
 {
-    private readonly bool _isNeeded = !job.Model.IsDecided;
-
-    private readonly ConditionalWeakTable<PreparedInputs, JobPlan> _plans = [];
+    private readonly bool _isNeeded = !job.IsDecided;
+    private readonly ConditionalWeakTable<AllowedGroups, TrainingJob> _allowed = [];
+    private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
 
     public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [PreparationStatistics.Sums] : [] };
 
     /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
-    public JobPlan PlanIn(State state) => _isNeeded
-        ? _plans.GetValue(state.Find<PreparedInputs>()!, found => Complete(allowedIn(state), found))
-        : allowedIn(state);
+    public TrainingJob JobIn(State state)
+    {
+        if (!_isNeeded)
+            return FindAllowed(state);
+        return _completed.GetValue(state.Find<PreparedInputs>()!, found => Complete(FindAllowed(state), found));
+    }
 
     public Step? NextStep(State state)
     {
         if (!_isNeeded || state.Sums > 0)
             return null;
-        if (job.Privacy.Mode != PrivacyMode.Off)
-            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                "The job has noise, but does not say how to scale its inputs.", "job.inputs", "Give public constants."));
-        var allowed = allowedIn(state);
-        return new SumStep("prepare", allowed, PreparationStatistics.Before(allowed));
+        var allowed = FindAllowed(state);
+        return allowed.Ask("prepare", PreparationStatistics.Before(allowed.Inputs));
     }
 
     public State Fold(State state, OpenSum sum)
     {
-        var notes = new List<string>();
-        var plan = PreparationStatistics.Complete(allowedIn(state), sum.Totals.AsSpan(), notes);
-        // Only now are the inputs, the classes and the length of an update known.
-        if (ModelRules.Faults(plan, job.Name).Concat(PlanCheck.LayerFaults(plan, job.Name)).ToList() is [_, ..] faults)
-            throw new FaultException(faults);
-        return state.With(new PreparedInputs(plan.Model.Meaning, plan.Patients, plan.DistinctPatients, [.. notes]));
+        var allowed = FindAllowed(state);
+        var found = PreparationStatistics.Complete(allowed.Inputs, sum.Totals.AsSpan());
+        // Only now is the length of an update known.
+        SettingFault.ThrowIfAny(ModelRules.FindFaults(Complete(allowed, found)));
+        return state.With(found);
     }
 
-    public JobResult Finish(State state, JobResult result) => (state.Find<PreparedInputs>()?.Notes ?? [])
-        .Aggregate(result, (soFar, note) => soFar.Warn(AnalysisFaults.InputsChanged, note));
-
-    private static JobPlan Complete(JobPlan allowed, PreparedInputs found)
+    public JobResult Finish(State state, JobResult result)
     {
-        var plan = allowed.With(Preparation.Of(allowed.Model with { Meaning = found.Meaning }));
-        return plan with { Patients = found.Patients, DistinctPatients = found.DistinctPatients };
+        foreach (var note in state.Find<PreparedInputs>()?.Notes ?? [])
+            result = result.Warn(AnalysisFaults.InputsChanged, note);
+        return result;
+    }
+
+    private static TrainingJob Complete(TrainingJob allowed, PreparedInputs found) =>
+        allowed.With(found.Preparation) with
+        {
+            Patients = allowed.Patients > 0 ? allowed.Patients : found.Rows,
+            DistinctPatients = found.Patients < found.Rows ? found.Patients : 0,
+        };
+
+    // The job without its small groups. With noise, no sum has counted them.
+    private TrainingJob FindAllowed(State state) =>
+        job.HasNoise ? job : _allowed.GetValue(state.Find<AllowedGroups>()!, Restrict);
+
+    private TrainingJob Restrict(AllowedGroups groups)
+    {
+        var allowed = job with { Model = job.Model.With(groups.Preparation) };
+        if (groups.HasSmallTest)
+            allowed = allowed with { Evaluation = job.Evaluation with { ByHospitals = false } };
+        if (job.Patients > 0 || _isNeeded)
+            return allowed;
+        var distinct = groups.Cohort < groups.Rows ? groups.Cohort : 0;
+        return allowed with { Patients = groups.Rows, DistinctPatients = distinct };
     }
 }
-
-/// <summary>The finding of <see cref="PrepareInputs"/>. Its first three values are those of the plan.</summary>
-/// <param name="Notes">One sentence for each column that is left out.</param>
-public sealed record PreparedInputs(
-    ImmutableArray<string> Meaning, long Patients, long DistinctPatients, ImmutableArray<string> Notes);

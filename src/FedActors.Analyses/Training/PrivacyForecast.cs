@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -22,7 +24,7 @@ public readonly record struct JobSize(int Hospitals, long Patients, int Paramete
 /// if the sum is allowed, or if no amount of noise allows it.</param>
 public readonly record struct DropoutForecast(double Share, int Hospitals, double? SignalToNoise, double? MoreNoise);
 
-/// <summary>The cost and the meaning of a job's privacy. It is computed from the plan, not measured.</summary>
+/// <summary>The cost and the meaning of a job's privacy. It is computed from the job, not measured.</summary>
 /// <param name="NoiseMultiplier">The standard deviation of the whole noise, divided by the clip.</param>
 /// <param name="Enforced">The cost that a ledger is charged.</param>
 /// <param name="Shown">Epsilon by privacy-loss distributions at the same delta, for continuous noise.</param>
@@ -43,37 +45,38 @@ public sealed record PrivacyForecast(
 
     private static readonly double[] DropoutShares = [0.1, 0.2, 0.3];
 
-    /// <summary>Computes the forecast.</summary>
+    /// <summary>Computes the forecast. Its noise and its rounds are those of the job's first step with noise.</summary>
+    /// <param name="run">A job with noise.</param>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6029:
     /// the accountants contradict each other.</exception>
-    /// <exception cref="ArgumentException">The plan's privacy is off, or is out of range.</exception>
-    public static PrivacyForecast Of(JobPlan plan, JobSize? size)
+    public static PrivacyForecast Of(AnalysisRun run, JobSize? size)
     {
-        var noise = JobPrivacy.NoiseMultiplier(plan);
-        var terms = size is { } whole ? JobPrivacy.Terms(plan, whole.Hospitals) : JobPrivacy.Terms(plan);
-        var shown = PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(
-            plan.Privacy.SamplingRate, noise, terms.Releases * JobPrivacy.StepsPerRound(plan)));
-        if (plan.Privacy.EvaluationShare > 0)
-            shown = shown.Compose(JobPrivacy.Terms(JobPrivacy.PlanEvaluation(plan).ForSum(1)).Whole);
-        var epsilon = shown.Spent(plan.Privacy.Delta).Epsilon;
-        if (epsilon > JobPrivacy.AddUpCost(plan, terms).Epsilon * (1 + 1e-6) + 1e-4)
-            throw new FaultException(new Fault(TrainingFaults.AccountantDisagreement,
-                FormattableString.Invariant($"The shown epsilon {epsilon} is above the enforced {terms.Cost.Epsilon}."),
-                "job.privacy", "Report it: the two accountants must not contradict each other."));
-        var rounds = plan.Training.Rounds;
-        long[] after = [1, rounds / 4, rounds / 2, rounds, terms.Releases];
-        ImmutableArray<(long, double)> course =
-            [.. after.Where(count => count > 0).Distinct().Order().Select(count => (count, EpsilonAfter(count)))];
-        return new PrivacyForecast(
-            noise, JobPrivacy.AddUpCost(plan, terms), epsilon, course,
-            size is { } known ? Ratio(plan, noise, known, known.Hospitals) : null,
-            size is { } sized ? [.. DropoutShares.Select(share => Dropout(plan, noise, sized, share))] : [],
-            MembershipBound.Found(shown, FalseAlarms));
+        var noise = run.Limits.Noise[0];
+        var terms = size is { } whole ? noise.Price(whole.Hospitals) : noise.Price();
+        var isOnlyStep = run.Limits.Noise.Length == 1;
+        var enforced = isOnlyStep ? terms.Cost : run.Price(size?.Hospitals);
 
-        double EpsilonAfter(long count) => RdpAccountant.Integer
-            .Compose(terms.Release with { Steps = terms.Release.Steps * count })
-            .Spent(plan.Privacy.Delta).Epsilon;
+        var accountant = ComposeAll(run);
+        var shown = accountant.Spent(noise.Privacy.Delta).Epsilon;
+        if (shown > enforced.Epsilon * (1 + 1e-6) + 1e-4)
+            throw new FaultException(new Fault(TrainingFaults.AccountantDisagreement,
+                FormattableString.Invariant($"The shown epsilon {shown} is above the enforced {enforced.Epsilon}."),
+                "job.privacy", "Report it: the two accountants must not contradict each other."));
+
+        var found = MembershipBound.Found(accountant, FalseAlarms);
+        var forecast = new PrivacyForecast(noise.Multiplier, enforced, shown, TraceCourse(noise, terms), null, [], found);
+        if (size is not { } known)
+            return forecast;
+        return forecast with
+        {
+            SignalToNoise = Ratio(noise, known, known.Hospitals),
+            Dropouts = [.. DropoutShares.Select(share => Dropout(run.Quorum, noise, known, share))],
+        };
     }
+
+    /// <summary>Epsilon of everything that a job with noise may release, by privacy-loss distributions for continuous
+    /// noise. It is only shown, not enforced.</summary>
+    public static double ComputeShown(AnalysisRun run) => ComposeAll(run).Spent(run.Job.Privacy.Delta).Epsilon;
 
     /// <summary>One sentence for an ethics board.</summary>
     public string Meaning(PrivacyMode mode) =>
@@ -81,33 +84,43 @@ public sealed record PrivacyForecast(
         + FormattableString.Invariant($"{Found * 100:0.0} in 100 of the ")
         + (mode == PrivacyMode.Hospital ? "hospitals that did" : "patients who did") + "; blind guessing finds 1.";
 
-    private static DropoutForecast Dropout(JobPlan plan, double noise, JobSize size, double share)
+    private static PldAccountant ComposeAll(AnalysisRun run) =>
+        run.Limits.Noise.Aggregate(PldAccountant.Empty, (soFar, noise) => soFar.Compose(noise.Price().Whole));
+
+    private static ImmutableArray<(long Rounds, double Epsilon)> TraceCourse(StepNoise noise, PrivacyTerms terms)
     {
-        var left = size.Hospitals - (int)Math.Ceiling(share * size.Hospitals - 1e-9);
-        var needed = plan.Privacy.IsDistributed
-            ? Math.Max(plan.Cohort.Minimum, plan.Privacy.SurvivorsOf(size.Hospitals))
-            : plan.Cohort.Minimum;
-        // A secure sum needs its quorum, whatever the noise is.
-        var quorum = plan.SecureAggregation.Enabled && size.Hospitals >= Thresholds.LeastHospitals
-            ? Thresholds.For(size.Hospitals).MinSurvivors
-            : 1;
-        if (left >= Math.Max(quorum, needed))
-            return new DropoutForecast(share, left, Ratio(plan, noise, size, left), null);
-        var honest = left - plan.Privacy.AssumedColluders;
-        var canBeAllowed = plan.Privacy.IsDistributed && left >= Math.Max(quorum, plan.Cohort.Minimum) && honest > 0;
-        return new DropoutForecast(share, left, null, canBeAllowed
-            ? Math.Sqrt((double)plan.Privacy.HonestSharesOf(size.Hospitals) / honest)
-            : null);
+        long[] after = [1, noise.Rounds / 4, noise.Rounds / 2, noise.Rounds, terms.Releases];
+        return [.. after.Where(count => count > 0).Distinct().Order().Select(count => (count, EpsilonAfter(count)))];
+
+        double EpsilonAfter(long count) => RdpAccountant.Integer
+            .Compose(terms.Release with { Steps = terms.Release.Steps * count })
+            .Spent(noise.Privacy.Delta).Epsilon;
     }
 
-    private static double Ratio(JobPlan plan, double noise, JobSize size, int left)
+    private static DropoutForecast Dropout(Quorum quorum, StepNoise noise, JobSize size, double share)
     {
-        var privacy = plan.Privacy;
+        var left = size.Hospitals - (int)Math.Ceiling(share * size.Hospitals - 1e-9);
+        if (left >= quorum.CountNeeded(size.Hospitals))
+            return new DropoutForecast(share, left, Ratio(noise, size, left), MoreNoise: null);
+
+        // A secure sum needs its quorum, whatever the noise is.
+        var privacy = noise.Privacy;
+        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Cohort.Minimum).MinSurvivors;
+        var honest = left - privacy.AssumedColluders;
+        if (!privacy.IsDistributed || left < neededAnyway || honest <= 0)
+            return new DropoutForecast(share, left, SignalToNoise: null, MoreNoise: null);
+        var moreNoise = Math.Sqrt((double)privacy.HonestSharesOf(size.Hospitals) / honest);
+        return new DropoutForecast(share, left, SignalToNoise: null, moreNoise);
+    }
+
+    private static double Ratio(StepNoise noise, JobSize size, int left)
+    {
+        var privacy = noise.Privacy;
         var patients = size.Patients * ((double)left / size.Hospitals);
         // The noise of mode hospital is for twice the length of an update.
         var units = privacy.Mode == PrivacyMode.Hospital ? left / 2.0 : patients;
         // Each hospital adds the whole noise, or its share.
         var noises = left / (privacy.IsDistributed ? (double)privacy.HonestSharesOf(size.Hospitals) : 1);
-        return privacy.SamplingRate * units / (noise * Math.Sqrt(size.Parameters * noises));
+        return privacy.SamplingRate * units / (noise.Multiplier * Math.Sqrt(size.Parameters * noises));
     }
 }

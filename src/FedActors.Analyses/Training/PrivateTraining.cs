@@ -2,15 +2,15 @@
 //      patient-local:        several steps w -= rate * (noisy gradient + (l2 / N) w). Each sum has the whole noise.
 //      patient-distributed:  one sum with this hospital's share of the noise, as integers. The hub takes the step.
 //      hospital:             the whole update, clipped to half of the clip, with a share of the noise.
-//      A sum: draw patients by Poisson sampling, add their clipped contributions, round to a grid, and add discrete
-//      Gaussian noise. Divide by the public rate times the public number of patients.
+//      NoisySum makes each sum. It is divided by the public rate times the public number of patients.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
 //            Kairouz, Liu, Steinke, ICML 2021.
 //  Output:   the noisy sums and what follows from them, no count, loss, norm or batch size. Proof: PrivateTraining.md
 
 using System.Buffers;
 using System.Numerics.Tensors;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Numerics;
 
@@ -19,16 +19,18 @@ namespace FedActors.Analyses.Training;
 /// <summary>
 /// The functions that a hospital runs after it charged its ledger. Each call is a release and draws new noise.
 /// </summary>
-/// <param name="grid">With one share for patient-local; its dimension is the model's.</param>
+/// <param name="hospitals">Those invited to the round.</param>
 /// <param name="random">The operating system's generator.</param>
-public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource random)
+public sealed class PrivateTraining(TrainingJob job, int hospitals, IRandomSource random)
 {
+    private readonly NoisySum _sums = new(job.Noise!, hospitals, random);
+
     /// <summary>The grid of the released sums.</summary>
-    public NoisyGrid Grid => grid;
+    public NoisyGrid Grid => _sums.Grid;
 
     /// <summary>The exception of a trainer that failed; null if none did. The hospital then releases only
     /// noise.</summary>
-    public Exception? Cause { get; private set; }
+    public Exception? Cause => _sums.Cause;
 
     /// <summary>Trains for a round with all of the noise inside the hospital.</summary>
     /// <param name="nominalPatients">The hospital's public number of patients, at least 1.</param>
@@ -39,13 +41,13 @@ public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource 
         IClipsPatients trainer, long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update,
         CancellationToken stop)
     {
-        var perPatient = 1 / (plan.Privacy.SamplingRate * nominalPatients);
+        var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
         model.CopyTo(update);
-        using var noise = grid.Open(random);
+        using var noise = Grid.Open(random);
         using var sum = MemoryPool<double>.Shared.Rent(model.Length);
-        for (var step = 0; step < plan.Training.LocalSteps; step++)
+        for (var step = 0; step < job.Training.LocalSteps; step++)
         {
-            await SumAsync(trainer, noise, update, sum.Memory[..model.Length], stop);
+            await _sums.AddClippedAsync(trainer, noise, update, sum.Memory[..model.Length], stop);
             Step(sum.Memory.Span[..model.Length], update.Span, model.Span, perPatient, noise);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
@@ -56,54 +58,20 @@ public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource 
     /// <summary>One sum on the grid, with the whole noise or this hospital's share.</summary>
     /// <param name="model">The round's parameters.</param>
     /// <param name="released">As long as <paramref name="model"/>; overwritten.</param>
-    public async ValueTask ReleaseAsync(
-        IClipsPatients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop)
-    {
-        using var noise = grid.Open(random);
-        await ReleaseAsync(trainer, model, noise, released, stop);
-    }
-
-    internal async ValueTask ReleaseAsync(
-        IClipsPatients trainer, ReadOnlyMemory<double> model, NoiseStream noise, Memory<long> released,
-        CancellationToken stop)
-    {
-        using var sum = MemoryPool<double>.Shared.Rent(model.Length);
-        await SumAsync(trainer, noise, model, sum.Memory[..model.Length], stop);
-        grid.Release(sum.Memory.Span[..model.Length], plan.SecureAggregation.WeightCap, noise, released.Span);
-    }
+    public ValueTask ReleaseAsync(
+        IClipsPatients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop) =>
+        _sums.ReleaseAsync(trainer, model, released, stop);
 
     /// <summary>
-    /// A whole hospital's update as one contribution: clipped to half of the plan's clip, with this hospital's share of
+    /// A whole hospital's update as one contribution: clipped to half of the job's clip, with this hospital's share of
     /// the noise. One patient can turn an update into its opposite, and this changes the sum by the whole clip.
     /// </summary>
     /// <param name="update">Clipped in place. An update that is not finite counts as zero.</param>
     /// <param name="released">As long as <paramref name="update"/>; overwritten.</param>
     public void ReleaseUpdate(Span<double> update, Span<long> released)
     {
-        NormClipping.Clip(update, plan.Privacy.Clip / 2);
-        grid.Release(update, mostUnits: 1, random, released);
-    }
-
-    private async ValueTask SumAsync(
-        IClipsPatients trainer, NoiseStream noise, ReadOnlyMemory<double> model, Memory<double> sum,
-        CancellationToken stop)
-    {
-        using var drawn = MemoryPool<int>.Shared.Rent(Math.Max(1, trainer.Patients));
-        var count = JobPrivacy.SamplingOf(plan).Draw(noise.Words, trainer.Patients, drawn.Memory.Span);
-        try
-        {
-            await trainer.ClippedSumAsync(model, drawn.Memory[..count], plan.Privacy.Clip, sum, stop);
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            throw;
-        }
-        // Catch every exception: a patient's values may have caused it, so the hub must not learn of it.
-        catch (Exception e)
-        {
-            Cause = e;
-            sum.Span.Clear();
-        }
+        NormClipping.Clip(update, job.Privacy.Clip / 2);
+        Grid.Release(update, mostUnits: 1, random, released);
     }
 
     // Takes one step with the noisy sum. FedProx also pulls the weights back to the start of the round.
@@ -111,13 +79,13 @@ public sealed class PrivateTraining(JobPlan plan, NoisyGrid grid, IRandomSource 
         ReadOnlySpan<double> sum, Span<double> weights, ReadOnlySpan<double> start, double perPatient,
         NoiseStream noise)
     {
-        var training = plan.Training;
+        var training = job.Training;
         var pull = training.Algorithm == Algorithm.FedProx ? training.LearningRate * training.ProximalMu : 0;
-        foreach (var tensor in plan.Model.Layout.Tensors)
+        foreach (var tensor in job.Model.Layout.Tensors)
         {
-            var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / plan.Patients : 0;
-            grid.Step(
-                sum.Slice(tensor.Offset, tensor.Length), plan.SecureAggregation.WeightCap, noise,
+            var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / job.Patients : 0;
+            Grid.Step(
+                sum.Slice(tensor.Offset, tensor.Length), job.SecureAggregation.WeightCap, noise,
                 weights.Slice(tensor.Offset, tensor.Length), 1 - decay - pull, training.LearningRate * perPatient);
         }
         if (pull > 0)

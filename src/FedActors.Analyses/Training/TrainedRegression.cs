@@ -1,15 +1,15 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Fits;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
-using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Training;
@@ -17,7 +17,7 @@ namespace FedActors.Analyses.Training;
 /// <summary>
 /// Runs the fit of the analysis <c>regression</c> on the prepared table of a training, and publishes the coefficients.
 /// An exact fit takes all its steps. After gradient steps, only its last step runs, and tells how far the best fit is.
-/// See Regression/ExactFit.md.
+/// See Fits/ExactFit.md.
 /// </summary>
 public sealed class TrainedRegression : IAnalysis
 {
@@ -30,25 +30,25 @@ public sealed class TrainedRegression : IAnalysis
         "If the rows are periods of one follow-up, name the column of their beginning in target.start. If each row "
             + "really begins at time 0, name a column of zeros.");
 
-    private readonly Func<State, JobPlan> _planIn;
+    private readonly Func<State, TrainingJob> _jobIn;
     private readonly TrainingPlan _training;
     private readonly bool _isExact;
     private readonly FitModel _fitting;
 
-    /// <param name="planIn">The job with its inputs decided.</param>
-    public TrainedRegression(JobPlan job, Func<State, JobPlan> planIn)
+    /// <param name="jobIn">The job with its inputs decided.</param>
+    public TrainedRegression(TrainingJob job, Func<State, TrainingJob> jobIn)
     {
-        _planIn = planIn;
+        _jobIn = jobIn;
         _training = job.Training;
         _isExact = job.IsExactFit;
-        _fitting = new FitModel(job, "fit", _isExact ? _training.Rounds + 1 : SumsOfCheck, CreateInput);
-        // Epsilon does not cover exact sums.
-        Limits = job.Privacy.Mode == PrivacyMode.Off
-            ? _fitting.Limits with { IsExact = _isExact }
-            : new Disclosure(MostRounds: 0);
+        _fitting = new FitModel(job.Job, "fit", _isExact ? _training.Rounds + 1 : SumsOfCheck, CreateInput);
+        Model = _isExact ? job : null;
+        Limits = DescribeLimits(job);
     }
 
     public Disclosure Limits { get; }
+
+    public IJobModel? Model { get; }
 
     private bool MayAsk => Limits.MostRounds > 0;
 
@@ -58,7 +58,7 @@ public sealed class TrainedRegression : IAnalysis
             return before;
         if (!_isExact)
             return _fitting.Keep(before, AdoptWeights(before));
-        var search = Search.Begin(_planIn(before).Model.Layout.Length);
+        var search = Search.Begin(_jobIn(before).Model.Layout.Length);
         return AdoptPoint(_fitting.Keep(before, new Fit(FitStage.Newton) { Search = search }));
     }
 
@@ -66,9 +66,10 @@ public sealed class TrainedRegression : IAnalysis
     {
         if (!MayAsk || _fitting.Ask(state) is not { } question)
             return null;
+        var decided = _jobIn(state);
         if (question.Step is NewtonStep)
-            return new SumStep("fit", _planIn(state), question) { Iteration = state.Sums + 1 };
-        return new SumStep(state.Sums == 0 ? "check" : "errors", _planIn(state), question);
+            return decided.Ask("fit", question) with { Iteration = state.Sums + 1, Model = decided };
+        return decided.Ask(state.Sums == 0 ? "check" : "errors", question);
     }
 
     public State Fold(State state, OpenSum sum)
@@ -78,38 +79,52 @@ public sealed class TrainedRegression : IAnalysis
         if (!isSearching)
             return state;
         var fit = _fitting.Read(state);
-        if (fit.Counts is { Overlapping: > 0, Recurring: 0 } && LacksEntryTimes(_planIn(state).Model))
+        if (fit.Counts is { Overlapping: > 0, Recurring: 0 } && LacksEntryTimes(_jobIn(state).Model))
             throw new FaultException(EntryTimesMissing);
         return AdoptPoint(state) with { Loss = fit.Search!.MeanLoss };
     }
 
     public JobResult Finish(State state, JobResult result)
     {
-        var plan = _planIn(state);
-        var method = CreateMethod(plan.Model);
+        var decided = _jobIn(state);
+        var method = CreateMethod(decided.Model);
         var fit = MayAsk ? _fitting.Read(state) : AdoptWeights(state);
-        var terms = Contrast.List(plan.Model);
+        var terms = Contrast.List(decided.Model);
         if (_isExact)
-            result = result.WithWeights(state.Weights);
-        result = result with { Methods = [.. result.Methods, .. DescribeFit(plan, method, fit.Search!)] };
+            result = result.WithWeights(decided, state.Weights);
+        result = result with { Methods = [.. result.Methods, .. DescribeFit(decided, method, fit.Search!)] };
         string[] names = [.. terms.Select(term => term.Name)];
         var report = new FitReport(method, fit, new Estimates(method, fit, terms), names, ListRemedies(fit.Search!));
-        return WarnOfRows(report.AddTo(result), plan.Model, fit);
+        return WarnOfRows(report.AddTo(result), decided.Model, fit);
+    }
+
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+        _isExact ? TrainingReview.AddTo(result, _jobIn(state), rounds) : result;
+
+    private Disclosure DescribeLimits(TrainingJob job)
+    {
+        // Epsilon does not cover exact sums.
+        if (job.HasNoise)
+            return new Disclosure(MostRounds: 0);
+        var fit = _fitting.Limits;
+        if (!_isExact)
+            return fit with { IsExact = false };
+        return job.Disclose(fit.MostRounds) with { Sums = fit.Sums, IsExact = true };
     }
 
     private static bool LacksEntryTimes(ModelPlan model) =>
-        model.Kind == ModelKind.Cox && Preparation.Of(model).Target.Start is null;
+        model.Kind == ModelKind.Cox && model.Preparation.Target.Start is null;
 
     private Fit AdoptWeights(State state)
     {
-        double[] weights = [.. state.Weights.As(_planIn(state).Model.Layout).Parameters];
+        double[] weights = [.. state.Weights.As(_jobIn(state).Model.Layout).Parameters];
         var search = Search.Begin(weights.Length) with { Point = weights, Status = FitStatus.Given };
         return new Fit(FitStage.Errors) { Search = search };
     }
 
     private State AdoptPoint(State state) => state with
     {
-        Weights = GlobalModel.Of(_fitting.Read(state).Search!.Point, element: _planIn(state).Model.Element),
+        Weights = GlobalModel.Of(_fitting.Read(state).Search!.Point, element: _jobIn(state).Model.Element),
     };
 
     private FitMethod CreateMethod(ModelPlan model)
@@ -131,7 +146,7 @@ public sealed class TrainedRegression : IAnalysis
 
     private FitInput CreateInput(State state)
     {
-        var model = _planIn(state).Model;
+        var model = _jobIn(state).Model;
         // Gradient steps have given their advice already.
         var givesAdvice = _isExact && state.Sums == 0;
         return new FitInput(CreateMethod(model), (patients, _) => new(FindTrainer(patients).PrepareTable(model)))
@@ -150,25 +165,25 @@ public sealed class TrainedRegression : IAnalysis
             ? "Raise training.rounds."
             : "Look for separation and for extreme values of the inputs, or raise training.l2.");
 
-    private IEnumerable<string> DescribeFit(JobPlan plan, FitMethod method, Search search)
+    private IEnumerable<string> DescribeFit(TrainingJob decided, FitMethod method, Search search)
     {
         if (_isExact)
             yield return $"The model was fitted by {(method.Objective.IsWide ? "L-BFGS" : "Newton's method")} with "
                 + $"step halving, from {search.Sums} exact sums over all hospitals. Every row has the same weight.";
         else
             yield return $"The model was trained with {EnumText.Of(_training.Algorithm)}.";
-        if (plan.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
+        if (decided.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
             yield return "A patient with several rows has the same weight as a patient with one row.";
         if (method.IsCox)
             yield return "The Cox model is stratified by hospital, and uses Efron's method for tied times.";
-        if (Preparation.Of(plan.Model).Target.Start is { } start)
+        if (decided.Model.Preparation.Target.Start is { } start)
             yield return $"A row is at risk only after its entry time '{start}'.";
-        if (plan.Model.Outcome == OutcomeKind.Class)
-            yield return $"Each class is compared with '{plan.Model.Classes[0]}'.";
+        if (decided.Model.Outcome == OutcomeKind.Class)
+            yield return $"Each class is compared with '{decided.Model.Classes[0]}'.";
         if (_training.L2 > 0)
             yield return $"A ridge penalty (l2 = {NumberText.Of(_training.L2)}) pulls the coefficients towards 0. So "
                 + "there are no p-values, and intervals are approximate. To turn the penalty off, set training.l2 = 0.";
-        if (plan.Evaluation.HeldOut > 0)
+        if (decided.Evaluation.HeldOut > 0)
             yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";
     }
 

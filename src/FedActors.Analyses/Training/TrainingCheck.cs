@@ -8,7 +8,8 @@
 //  FA-4035:  a running statistic was beyond its range.
 //  FA-4036:  the updates of a network or a program were rounded to steps above 1e-6.
 
-using FedActors.Core.Faults;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -29,28 +30,55 @@ public static class TrainingCheck
 
     /// <summary>The warnings, with the gravest first. Empty if training goes well, or if noise hides its course.
     /// </summary>
-    /// <param name="plan">With its inputs decided.</param>
+    /// <param name="job">With its inputs decided.</param>
     /// <param name="rounds">The committed rounds of training, from the first on.</param>
-    public static IEnumerable<Fault> ListWarnings(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    public static IEnumerable<Fault> ListWarnings(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        if (plan.IsExactFit || plan.Privacy.Mode != PrivacyMode.Off)
+        if (job.IsExactFit || job.HasNoise)
             return [];
-        var course = CheckFailures(plan, rounds) ?? CheckLosses(plan, rounds);
+        var course = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
         // If a model of FedActors diverges, a larger range would make it worse.
-        var shortened = course is null || plan.Model.IsProgram ? CheckShortened(plan, rounds) : null;
+        var shortened = course is null || job.Model.IsProgram ? CheckShortened(job, rounds) : null;
         Fault?[] warnings =
-            [course, shortened, CheckStatistics(plan, rounds), CheckCap(plan, rounds), CheckRounding(plan, rounds)];
+            [course, shortened, CheckStatistics(job, rounds), CheckCap(job, rounds), CheckRounding(job, rounds)];
         return warnings.OfType<Fault>();
     }
 
-    private static Fault? CheckFailures(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    /// <summary>Warnings that need no round, one sentence each: the noise may be too large to learn anything. Empty
+    /// for a job without noise.</summary>
+    /// <param name="hospitals">Those invited to a round.</param>
+    public static IEnumerable<string> ListNoiseWarnings(TrainingJob job, int hospitals)
+    {
+        if (job.Noise is not { } noise)
+            yield break;
+        var layout = job.Model.Layout;
+        if (layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
+            yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
+                + "hospitals. The model keeps their start values. Use GroupNorm, or freeze pretrained BatchNorm.";
+
+        var noiseLength = noise.Multiplier * Math.Sqrt(layout.Length);
+        var overUpdates = 2 * noiseLength / hospitals;
+        if (job.Privacy.Mode == PrivacyMode.Hospital && overUpdates > 1)
+            yield return FormattableString.Invariant($"The noise of mode hospital is {overUpdates:0.#} times as long ")
+                + $"as the sum of {hospitals} hospitals' updates can be. The model will hardly learn anything. Protect "
+                + "patients instead, with patient-distributed.";
+
+        var overGradient = noiseLength * hospitals / (job.Privacy.SamplingRate * job.Patients);
+        if (job.Privacy.Mode == PrivacyMode.PatientLocal && job.Patients > 0 && overGradient > 1)
+            yield return "In a hospital of average size the noise of a step is "
+                + FormattableString.Invariant($"{overGradient:0.#} times as long as the gradient can be. ")
+                + "The model learns only from the mean over many hospitals and steps. Mode patient-distributed needs "
+                + "less noise.";
+    }
+
+    private static Fault? CheckFailures(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
         var failures = rounds.Sum(round => round.Failed);
         if (failures == 0)
             return null;
-        if (plan.Model.Kind != ModelKind.External)
+        if (job.Model.Kind != ModelKind.External)
             return DescribeRunaway(
-                plan, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
+                job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
         return Divergence.OfPrograms with
         {
             What = $"In {rounds.Count(round => round.Failed > 0):#,0} of {rounds.Count:#,0} rounds, the training "
@@ -58,10 +86,10 @@ public static class TrainingCheck
         };
     }
 
-    private static Fault? CheckLosses(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
-            return DescribeRunaway(plan, $"The training loss of a hospital was beyond {DecodedSum.LargestLoss:0e0}.");
+            return DescribeRunaway(job, $"The training loss of a hospital was beyond {DecodedSum.LargestLoss:0e0}.");
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < FewestRounds)
             return null;
@@ -74,18 +102,18 @@ public static class TrainingCheck
         if (!hasRisen && !isGainLost)
             return null;
         var from = isGainLost ? lowest : first;
-        return DescribeRunaway(plan, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
+        return DescribeRunaway(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
     }
 
-    private static Fault? CheckShortened(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckShortened(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
         var shortened = rounds.Count(round => round.Shortened > 0);
         if (shortened == 0)
             return null;
         var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
             + "job.secure-aggregation.range and was shortened. "
-            + $"Beyond the range: {NameTensors(plan, rounds, areStatistics: false)}.";
-        if (plan.Model.IsProgram)
+            + $"Beyond the range: {NameTensors(job, rounds, areStatistics: false)}.";
+        if (job.Model.IsProgram)
             return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
                     + "the program's inputs, or raise job.secure-aggregation.range.");
@@ -95,9 +123,9 @@ public static class TrainingCheck
             $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
     }
 
-    private static Fault? CheckStatistics(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckStatistics(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        var names = NameTensors(plan, rounds, areStatistics: true);
+        var names = NameTensors(job, rounds, areStatistics: true);
         if (names.Length == 0)
             return null;
         return new Fault(TrainingFaults.StatisticsBeyondRange,
@@ -105,15 +133,15 @@ public static class TrainingCheck
             "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
     }
 
-    private static Fault? CheckCap(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckCap(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        if (plan is not { Cohort.Fraction: 1, Training.Robust: null })
+        if (job.Job.Cohort.Fraction < 1)
             return null;
-        var (cap, counted) = (plan.SecureAggregation.WeightCap,
+        var (cap, counted) = (job.SecureAggregation.WeightCap,
             rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight));
-        return cap >= UsualCap && counted > cap && counted < 0.99 * plan.Patients
+        return cap >= UsualCap && counted > cap && counted < 0.99 * job.Patients
             ? new Fault(TrainingFaults.WeightCapped,
-                $"No round counted more than {counted:#,0} of the job's {plan.Patients:#,0} patients. Probably a "
+                $"No round counted more than {counted:#,0} of the job's {job.Patients:#,0} patients. Probably a "
                     + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
                     + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
                 "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
@@ -121,11 +149,11 @@ public static class TrainingCheck
     }
 
     // The scale suits the job's rows. A program may name far fewer patients as its weight.
-    private static Fault? CheckRounding(JobPlan plan, IReadOnlyList<RoundRecord> rounds)
+    private static Fault? CheckRounding(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        if (plan is not { Model.Kind: ModelKind.External, Training.Robust: null })
+        if (!job.Model.IsProgram)
             return null;
-        var step = rounds.Select(round => MeasureRoundingStep(plan, round)).DefaultIfEmpty().Max();
+        var step = rounds.Select(round => MeasureRoundingStep(job, round)).DefaultIfEmpty().Max();
         if (step <= LongestRoundingStep)
             return null;
         return new Fault(TrainingFaults.UpdatesRounded,
@@ -135,24 +163,24 @@ public static class TrainingCheck
     }
 
     // The step of a hospital with the round's average weight.
-    private static double MeasureRoundingStep(JobPlan plan, RoundRecord round)
+    private static double MeasureRoundingStep(TrainingJob job, RoundRecord round)
     {
         var cohort = round.Included.Length + round.Dropped.Length;
-        var code = RoundCode.Choose(plan, round.Iteration, cohort, plan.UpdateLength);
+        var code = TrainingCode.Choose(job, round.Iteration, cohort);
         return round.Included.Length / (code.Scale * round.TotalWeight);
     }
 
     // Empty if no tensor of this kind exceeded its range.
-    private static string NameTensors(JobPlan plan, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+    private static string NameTensors(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
     {
         var beyond = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
-        var names = plan.Model.Layout.Tensors
+        var names = job.Model.Layout.Tensors
             .Where(tensor => tensor.IsStatistic == areStatistics && beyond.Contains(tensor.Name))
             .Select(tensor => $"'{PeerText.Safe(tensor.Name)}'").ToList();
         return string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? " and others" : "");
     }
 
-    private static Fault DescribeRunaway(JobPlan plan, string what) => plan.Model.IsProgram
+    private static Fault DescribeRunaway(TrainingJob job, string what) => job.Model.IsProgram
         ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
         : new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
 

@@ -2,20 +2,9 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
-/// <summary>The faults and warnings of the folder Training.</summary>
+/// <summary>The faults and warnings of a training.</summary>
 public static class TrainingFaults
 {
-    /// <summary>The evaluation metric does not apply to this kind of model. For example, a yes/no model has no
-    /// C-index.</summary>
-    /// <remedy>Choose one of the metrics in the message, or remove <c>evaluation.metric</c>. The default, <c>auto</c>,
-    /// uses the first one.</remedy>
-    public static readonly FaultNumber MetricNotOfModel = new(1040, ExitCode.BadInput);
-
-    /// <summary>The model cannot learn this kind of target. For example, logistic regression cannot learn survival
-    /// times, and linear regression cannot learn classes.</summary>
-    /// <remedy>Choose another model or another target. <c>mlp</c> learns yes/no outcomes, classes and numbers.</remedy>
-    public static readonly FaultNumber OutcomeNotOfModel = new(1041, ExitCode.BadInput);
-
     /// <summary>The job finished, but its training loss rose or training diverged at a hospital. The model is probably
     /// not useful. The console, the report, <c>job show</c> and <c>rounds explain</c> show this warning. In jobs with
     /// noise, hospitals do not report their loss, so this warning does not appear. For a program of the hospitals, the

@@ -1,4 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
@@ -32,15 +38,97 @@ public sealed record TrainingLimits(
     long MaximumWeights,
     long MinimumWeightCap)
 {
-    /// <summary>The number of weights of the model in a plan. This does not create the model, which may be
+    /// <summary>The number of weights of a model of FedActors. This does not create the model, which may be
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)
     {
-        if (model.Network.Length > 0)
-            return model.Layout.Length;
-        var (weights, inputs) = (0.0, (double)model.Features.Length);
-        foreach (var outputs in (int[])[.. model.Hidden, Math.Max(1, model.Classes.Length)])
-            (weights, inputs) = (weights + (inputs + 1) * outputs, outputs);
+        double weights = 0;
+        double inputs = model.Features.Length;
+        foreach (var outputs in model.Hidden.Add(Math.Max(1, model.Classes.Length)))
+        {
+            weights += (inputs + 1) * outputs;
+            inputs = outputs;
+        }
+
         return weights;
+    }
+
+    /// <summary>One verdict for each limit that applies, in a fixed order. Check a job when it arrives, and again when
+    /// sums have decided its model.</summary>
+    /// <param name="model">Null for a job without a model.</param>
+    public ImmutableArray<RuleVerdict> Check(IJobModel? model)
+    {
+        // Sums have no steps, and each hospital's numbers count once.
+        if (model is not TrainingJob { OnlyTests: false } job)
+            return [CheckAlgorithm(Algorithm.Sum)];
+
+        var algorithm = CheckAlgorithm(job.Training.Algorithm);
+        if (job.IsExactFit)
+            return [algorithm, CheckWeights(job.Model)];
+        // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
+        if (job.Model.IsProgram)
+            return [algorithm, CheckRange(job), CheckCap(job)];
+        return [algorithm, CheckRange(job), .. CheckSteps(job), CheckWeights(job.Model), CheckCap(job)];
+    }
+
+    private static RuleVerdict Judge(string key, bool holds, string asked, string allowed) =>
+        RuleVerdict.Judge(key, holds, TrainingFaults.UpdateAgainstPolicy, asked, allowed);
+
+    private static string Write(double value) => RuleVerdict.Write(value);
+
+    private RuleVerdict CheckAlgorithm(Algorithm algorithm) => Judge("algorithms", Algorithms.Contains(algorithm),
+        EnumText.Of(algorithm), string.Join(" or ", Algorithms.Select(one => EnumText.Of(one))));
+
+    private RuleVerdict CheckWeights(ModelPlan model)
+    {
+        var weights = WeightsOf(model);
+        return Judge(
+            "maximum-weights", weights <= MaximumWeights, $"{Write(weights)} weights", $"at most {MaximumWeights}");
+    }
+
+    private RuleVerdict CheckRange(TrainingJob job)
+    {
+        var range = job.SecureAggregation.Range;
+        return Judge("minimum-range", range >= MinimumRange, $"range {Write(range)}", $"at least {Write(MinimumRange)}");
+    }
+
+    private RuleVerdict CheckCap(TrainingJob job)
+    {
+        var cap = job.SecureAggregation.WeightCap;
+        return Judge("minimum-weight-cap", job.HasNoise || cap >= MinimumWeightCap,
+            $"weight-cap {cap}", $"at least {MinimumWeightCap} in secure sums without noise");
+    }
+
+    private IEnumerable<RuleVerdict> CheckSteps(TrainingJob job)
+    {
+        var training = job.Training;
+        var range = job.SecureAggregation.Range;
+        var path = training.LocalSteps * training.LearningRate;
+        yield return Judge("minimum-range-per-path", range >= MinimumRangePerPath * path,
+            $"range {Write(range)} for a path of {Write(path)} (local-steps times learning-rate)",
+            $"at least {Write(MinimumRangePerPath)} times the path");
+        yield return Judge("maximum-learning-rate", training.LearningRate <= MaximumLearningRate,
+            $"learning-rate {Write(training.LearningRate)}", $"at most {Write(MaximumLearningRate)}");
+        yield return Judge("maximum-local-steps", training.LocalSteps <= MaximumLocalSteps,
+            $"{training.LocalSteps} local steps", $"at most {MaximumLocalSteps}");
+        yield return CheckPenalty(job);
+
+        var mu = training.Algorithm == Algorithm.FedProx ? training.ProximalMu : 0;
+        yield return Judge("maximum-proximal-mu", mu <= MaximumProximalMu,
+            $"proximal-mu {Write(mu)}", $"at most {Write(MaximumProximalMu)}");
+
+        var size = training.BatchSize;
+        yield return Judge("minimum-batch-size", size is null || size >= MinimumBatchSize,
+            size is null ? "batches of all patients" : $"batches of {size} patients", $"at least {MinimumBatchSize}");
+    }
+
+    // The rule waits until the patients are counted. No hospital answers a TrainingStep without their number.
+    private RuleVerdict CheckPenalty(TrainingJob job)
+    {
+        var l2 = job.Training.L2;
+        var isCounted = job.Patients > 0;
+        var patients = isCounted ? $"{job.Patients} patients" : "patients who are not counted yet";
+        return Judge("maximum-l2-per-patient", !isCounted || l2 <= MaximumL2PerPatient * job.Patients,
+            $"l2 {Write(l2)} for {patients}", $"at most {Write(MaximumL2PerPatient)} a patient");
     }
 }

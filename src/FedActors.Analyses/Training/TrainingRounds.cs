@@ -1,12 +1,14 @@
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Training;
 
@@ -14,44 +16,47 @@ namespace FedActors.Analyses.Training;
 /// Federated training as an analysis. In each round the hospitals train the model, and the job's strategy turns their
 /// mean update into the next model. If the job keeps the best model, the last round puts that model back.
 /// </summary>
-/// <param name="planIn">The job with its inputs decided. It returns the same object for the same findings.</param>
-public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : IAnalysis
+/// <param name="jobIn">The job with its inputs decided. It returns the same object for the same findings.</param>
+public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> jobIn) : IAnalysis
 {
-    public Disclosure Limits => field ??= new Disclosure(job.LastRound) { Sums = [.. ListSums()] };
+    public Disclosure Limits => field ??= job.Disclose(job.LastRound) with { Sums = [.. ListSums()] };
 
-    /// <summary>The weights in words, for <see cref="Disclosure.Sums"/>.</summary>
-    public string Weights { get; init; } = "the model's weights";
+    public IJobModel Model => job;
 
     /// <summary>Only the training, for a job that leaves nothing open.</summary>
-    public static IAnalysis Alone(JobPlan job) => new TrainingRounds(job, _ => job);
+    public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
+
+    public IEnumerable<Fault> FindFaults(int hospitals)
+    {
+        Fault[] ofRing = TrainingCode.CheckRoom(job, Math.Max(1, hospitals)) is { } noRoom ? [noRoom] : [];
+        return ModelRules.CheckVersion(job.Model).Concat(ofRing);
+    }
 
     public State Start(State before)
     {
-        var plan = planIn(before);
-        var layout = plan.Model.Layout;
+        var decided = jobIn(before);
+        var layout = decided.Model.Layout;
         var start = before.Weights.IsEmpty
-            ? GlobalModel.Of(layout.Start(plan.Seed).AsSpan(), element: layout.Element)
+            ? GlobalModel.Of(layout.Start(decided.Job.Terms.Seed).AsSpan(), element: layout.Element)
             : before.Weights;
-        return before with { Weights = NextGlobalModel.For(plan).Start(start) };
+        return before with { Weights = NextGlobalModel.For(decided).Start(start) };
     }
 
     public Step? NextStep(State state) =>
-        IsOver(state, state.Sums) ? null : new TrainingStep(planIn(state), state.Sums + 1);
+        IsOver(state, state.Sums) ? null : new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
 
     public State Fold(State state, OpenSum sum)
     {
-        var plan = planIn(state);
-        var layout = plan.Model.Layout;
+        var decided = jobIn(state);
+        var layout = decided.Model.Layout;
         var model = state.Weights.As(layout);
-        var next = Advance(plan, model, sum.Decoded);
+        var next = Advance(decided, model, sum.Decoded);
         // The hospitals have evaluated the model that the round started from.
-        if (plan.Evaluation.Selects
-            && FederatedEvaluation.Of(plan, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
+        if (FederatedEvaluation.Of(decided, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
-            var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
-            var metric = plan.Evaluation.Metric;
-            var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
-            state = state.With(selection.After(state.Sums, metrics.Of(metric), cases, plan.Evaluation));
+            state = state with { Figures = [metrics.ToFigure(decided.Metric)] };
+            if (decided.Evaluation.Selects)
+                state = Select(decided, state, metrics);
         }
         var best = state.Find<ModelSelection>() ?? ModelSelection.None;
         if (best.IsKept && best.Round == state.Sums)
@@ -65,23 +70,53 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
         return state with { Weights = next, Loss = sum.Decoded.Loss };
     }
 
-    public JobResult Finish(State state, JobResult result) =>
-        WarnOfSelection(state, result).WithWeights(state.Weights) with
-        {
-            KeptRound = state.Find<ModelSelection>() is { KeepsBest: true } best ? best.Round : null,
-        };
+    public JobResult Finish(State state, JobResult result)
+    {
+        result = WarnOfSelection(state, result).WithWeights(jobIn(state), state.Weights);
+        return state.Find<ModelSelection>() is { KeepsBest: true } best ? result.WithKeptRound(best.Round) : result;
+    }
+
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    {
+        var decided = jobIn(state);
+        result = TrainingReview.AddTo(result, decided, rounds);
+        if (result.SecureAggregation is not { } security)
+            return result;
+        var ringBits = TrainingCode.ChooseRingBits(decided, RoundSummary.CountInvited(rounds));
+        return result with { SecureAggregation = security with { RingBits = ringBits } };
+    }
+
+    private static State Select(TrainingJob decided, State state, Metrics metrics)
+    {
+        var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
+        var metric = decided.Metric;
+        var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
+        return state.With(selection.After(state.Sums, metrics.Of(metric), cases, metric, decided.Evaluation.Keep));
+    }
 
     private IEnumerable<string> ListSums()
     {
-        if (job.Privacy.Mode != PrivacyMode.Off)
+        var weights = DescribeWeights(job.Model);
+        if (job.HasNoise)
         {
-            yield return $"changes of {Weights}, with noise";
+            yield return $"changes of {weights}, with noise";
             yield break;
         }
-        yield return $"changes of {Weights}";
+
+        yield return $"changes of {weights}";
         yield return "the model's mean error on the training patients";
         if (job.HospitalsEvaluate)
             yield return "counts of test patients by outcome and by range of prediction";
+    }
+
+    // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
+    private static string DescribeWeights(ModelPlan model)
+    {
+        if (model.IsDecided)
+            return FormattableString.Invariant($"the model's {model.Layout.Length:#,0} weights");
+        var marked = model.Preparation.Inputs.Select(input => input with { MarksMissing = true });
+        var most = TrainingLimits.WeightsOf(model.With(model.Preparation with { Inputs = [.. marked] }));
+        return FormattableString.Invariant($"the model's weights (at most {most:#,0})");
     }
 
     private JobResult WarnOfSelection(State state, JobResult result)
@@ -103,18 +138,18 @@ public sealed class TrainingRounds(JobPlan job, Func<State, JobPlan> planIn) : I
             "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
     }
 
-    private static GlobalModel Advance(JobPlan plan, GlobalModel model, DecodedSum sum)
+    private static GlobalModel Advance(TrainingJob decided, GlobalModel model, DecodedSum sum)
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
-            throw new FaultException(plan.Model.Kind == ModelKind.External
+            throw new FaultException(decided.Model.Kind == ModelKind.External
                 ? Divergence.OfPrograms
                 : Divergence.Fault("Training diverged at all hospitals."));
         try
         {
-            return NextGlobalModel.For(plan).Advance(model, sum);
+            return NextGlobalModel.For(decided).Advance(model, sum);
         }
-        catch (FaultException e) when (plan.Model.IsProgram)
+        catch (FaultException e) when (decided.Model.IsProgram)
         {
             throw new FaultException(
                 e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });

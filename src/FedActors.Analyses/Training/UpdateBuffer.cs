@@ -1,4 +1,5 @@
 using System.Buffers;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Training;
@@ -14,9 +15,9 @@ internal readonly struct UpdateBuffer : IDisposable
 
     private readonly byte[]? _rented;
 
-    public UpdateBuffer(UpdateLayout layout, UpdateCode code, Memory<byte> encoded)
+    public UpdateBuffer(ModelLayout layout, UpdateCode code, Memory<byte> encoded)
     {
-        var length = layout.Model.Element.Size() * layout.Length;
+        var length = layout.Element.Size() * layout.Length;
         var room = code.ValueBytes * layout.Length;
         if (length <= room)
         {

@@ -9,6 +9,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Training;
@@ -17,29 +18,26 @@ namespace FedActors.Analyses.Training;
 /// <param name="layout">The tensors of the update.</param>
 /// <param name="code">The round's code.</param>
 /// <param name="model">The round's model.</param>
-public sealed class UpdateEncoder(UpdateLayout layout, UpdateCode code, GlobalModel model)
+public sealed class UpdateEncoder(ModelLayout layout, UpdateCode code, GlobalModel model)
 {
     private const int Block = 1 << 13;
-
-    /// <summary>Receives each block of the update as it is sent, with the index of its first value.</summary>
-    public Action<int, ReadOnlySpan<double>>? Sent { get; init; }
 
     /// <summary>Encodes an update.</summary>
     /// <param name="element">The type of the update's numbers.</param>
     /// <param name="update">All finite. Its content is destroyed.</param>
     /// <param name="details">The weight, and what the training says about itself.</param>
     /// <param name="encoded">Length <see cref="UpdateCode.Bytes"/>; overwritten.</param>
-    /// <returns>The tensors that exceeded their range, as indexes in <see cref="UpdateLayout.Shared"/>.</returns>
+    /// <returns>The tensors that exceeded their range, as indexes in <see cref="ModelLayout.Tensors"/>.</returns>
     public ImmutableArray<int> Encode(ElementType element, Span<byte> update, UpdateDetails details, Span<byte> encoded)
     {
         var range = code.GetRange(details.Weight);
         var statistics = new List<double>();
         var beyond = ImmutableArray.CreateBuilder<int>();
         var largest = 0.0;
-        for (var index = 0; index < layout.Shared.Length; index++)
+        for (var index = 0; index < layout.Tensors.Length; index++)
         {
-            var (tensor, at) = layout.Shared[index];
-            var numbers = update[element.Locate(at, tensor.Length)];
+            var tensor = layout.Tensors[index];
+            var numbers = update[element.Locate(tensor.Offset, tensor.Length)];
             if (tensor.IsStatistic)
             {
                 if (code.DescribesTraining && !CollectStatistics(tensor, element, numbers, statistics))
@@ -100,7 +98,6 @@ public sealed class UpdateEncoder(UpdateLayout layout, UpdateCode code, GlobalMo
             element.Read(update[element.Locate(at, values.Length)], values);
             TensorPrimitives.Multiply(values, factor, values);
             code.WriteValues(at, values, weight, encoded);
-            Sent?.Invoke(at, values);
         }
     }
 }

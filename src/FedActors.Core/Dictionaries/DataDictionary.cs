@@ -29,6 +29,16 @@ public sealed class DataDictionary
     /// <summary>Whether the column says whose a row is, or who is held out. No job can reach such a column.</summary>
     public static bool IsReserved(string column) => column.ToUpperInvariant() is "HOSPITAL" or "PATIENT" or "HELD_OUT";
 
+    /// <summary>What no dictionary may declare. A job brings its dictionary as JSON, so every node checks it.</summary>
+    /// <returns>The place of a fault is empty, a column, or a column and its key.</returns>
+    public IEnumerable<Fault> FindFaults()
+    {
+        var names = Entries.Select(entry => entry.Name).ToList();
+        if (NamePattern.FindExcess(names) is { } excess)
+            return [new Fault(InputFaults.ValueOutOfRange, excess, "", "Give the columns shorter names in the query.")];
+        return CheckNames().Concat(Entries.SelectMany(DeclarationRules.FindFaults));
+    }
+
     /// <summary>The declaration of a column; null if it has none. Its own entry wins, then the longest pattern.
     /// </summary>
     public DeclaredColumn? Find(string column)
@@ -55,6 +65,20 @@ public sealed class DataDictionary
     {
         var byEntry = columns.ToLookup(column => FindEntry(column)?.Name);
         return new DataDictionary(Entries.SelectMany(entry => byEntry[entry.Name]).Select(column => Find(column)!));
+    }
+
+    private IEnumerable<Fault> CheckNames()
+    {
+        foreach (var entries in _byName)
+        {
+            var name = entries.Last().Name;
+            if (IsReserved(name))
+                yield return new Fault(InputFaults.NotAllowedTogether,
+                    $"The column '{name}' has a special meaning, and no job can reach it.", name, "Remove its entry.");
+            if (entries.Count() > 1)
+                yield return new Fault(
+                    InputFaults.DuplicateName, $"'{name}' appears twice.", name, "Declare each column once.");
+        }
     }
 
     private DeclaredColumn? FindEntry(string column)

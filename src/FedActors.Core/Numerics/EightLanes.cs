@@ -11,7 +11,7 @@ using System.Runtime.Intrinsics.X86;
 namespace FedActors.Core.Numerics;
 
 /// <summary>Sums with the same bits on every machine.</summary>
-internal static class EightLanes
+public static class EightLanes
 {
     public const int Count = 8;
 

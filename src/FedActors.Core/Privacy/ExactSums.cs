@@ -13,7 +13,7 @@ namespace FedActors.Core.Privacy;
 
 /// <summary>Adds clipped gradients in single precision. One gradient never changes the sum by more than the clip.
 /// </summary>
-internal readonly struct ExactSums
+public readonly struct ExactSums
 {
     /// <summary>Rows in one sum. The results for more rows are added in double precision.</summary>
     public const int MostRows = 128;

@@ -116,7 +116,7 @@ public sealed class NoisyGrid
     }
 
     /// <summary>The random numbers for all releases of one charge.</summary>
-    internal NoiseStream Open(IRandomSource random) => new(_noise, random, Dimension);
+    public NoiseStream Open(IRandomSource random) => new(_noise, random, Dimension);
 
     internal void Release(ReadOnlySpan<double> sum, int mostUnits, NoiseStream noise, Span<long> released)
     {
@@ -156,7 +156,7 @@ public sealed class NoisyGrid
     /// <param name="sums">Some coordinates of a sum.</param>
     /// <param name="mostUnits">The same as for a release, so that the same sum gives the same result.</param>
     /// <param name="weights">The same length as <paramref name="sums"/>.</param>
-    internal void Step(
+    public void Step(
         ReadOnlySpan<double> sums, int mostUnits, NoiseStream noise, Span<double> weights, double keep, double rate)
     {
         const int Lanes = EightLanes.Count;

@@ -36,7 +36,7 @@ public static class NormClipping
     }
 
     /// <summary>Calculates the same factor for each lane.</summary>
-    internal static Vector512<double> Factor(Vector512<double> norms, double clip, int dimension)
+    public static Vector512<double> Factor(Vector512<double> norms, double clip, int dimension)
     {
         var safe = Vector512.Create(Safe(clip, dimension));
         var factor = Vector512.ConditionalSelect(

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -46,6 +47,12 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         var context = new JobContext(job.Terms, SettingsJson.Read<JobSettings>(job.Settings)) { Start = job.Start };
         if (context.HasNoise && context.Privacy.FindFaults().ToList() is [_, ..] faults)
             throw new FaultException(faults.Select(fault => fault with { Where = $"job.privacy.{fault.Where}" }));
+        if (new DataDictionary(context.Dictionary).FindFaults().FirstOrDefault() is { } wrong)
+            throw new FaultException(wrong with
+            {
+                What = PeerText.Safe(wrong.What),
+                Where = PeerText.Safe($"job.dictionary.{wrong.Where}".TrimEnd('.')),
+            });
         if (!context.AsksForStart())
             throw new FaultException(new Fault(JobFaults.OfferNotSigned,
                 "The hub has added something that the job does not ask for.", "job", "Tell the federation's office."));

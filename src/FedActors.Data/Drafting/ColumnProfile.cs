@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Data.Drafting;

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Tables;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;

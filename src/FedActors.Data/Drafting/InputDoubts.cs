@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;

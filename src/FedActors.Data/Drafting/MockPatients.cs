@@ -1,6 +1,5 @@
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 

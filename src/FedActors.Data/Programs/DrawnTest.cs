@@ -1,4 +1,4 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
 
 namespace FedActors.Data.Programs;
 

@@ -1,10 +1,11 @@
 //  The lasting folders of a trainer's jobs
 //      jobs/NAME-PLANHASH is the one place where a program keeps files from round to round, and across restarts.
 //      jobs/NAME-PLANHASH.used has the time of the job's last task. The program cannot change this file.
-//  Privacy:  the name has the whole hash of the plan. So a job without noise never gets the files of a job with noise.
+//  Privacy:  the name has the whole hash of the job. So a job without noise never gets the files of a job with noise.
 //  Deletion: 30 days after the job's last task, by the confirmed time. Until then, the job can continue.
 
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
@@ -31,7 +32,7 @@ internal sealed class JobFolders : IAsyncDisposable
     private Task _sweep = Task.CompletedTask;
 
     /// <param name="trainer">The trainer's folder.</param>
-    /// <param name="confirm">See <see cref="Core.Rounds.HospitalPrograms.ConfirmTime"/>.</param>
+    /// <param name="confirm">See <see cref="HospitalPrograms.ConfirmTime"/>.</param>
     public JobFolders(
         string trainer, TimeProvider clock, Func<DateTimeOffset, DateTimeOffset> confirm, Action<string> log)
     {
@@ -43,10 +44,10 @@ internal sealed class JobFolders : IAsyncDisposable
     }
 
     /// <summary>The job's folder, relative to the trainer's folder.</summary>
-    public static string Name(JobPlan job)
+    public static string Name(TrainingJob job)
     {
-        var name = HospitalId.IsPlain(job.Name) ? job.Name : "job";
-        return $"{Jobs}/{name}-{PlanHash.Of(job)}";
+        var name = HospitalId.IsPlain(job.Job.Name) ? job.Job.Name : "job";
+        return $"{Jobs}/{name}-{job.Hash}";
     }
 
     /// <summary>When the last task in a trainer's folder began, in UTC; null if there was none.</summary>

@@ -1,7 +1,6 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
@@ -17,11 +16,11 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
 
     private string Name => trainer.Choice.Program.Name;
 
-    public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
+    public async ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop)
     {
         if (job.Model.Trainer != Name)
             return new Readiness(TabularTrainer.NoProgram(job.Model), 0);
-        var isNewPlan = !trainer.Choice.HasAccepted(PlanHash.Of(job));
+        var isNewPlan = !trainer.Choice.HasAccepted(job.Hash);
         if (isNewPlan && UseNewestSettings() is { } obstacle)
             return new Readiness(Refuse(obstacle), 0);
         return await trainer.PrepareAsync(job, stop);

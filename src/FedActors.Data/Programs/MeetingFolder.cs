@@ -2,6 +2,8 @@
 //      Such a program watches one folder and does one task at a time. So its jobs take turns. Before the turn goes to
 //      another job, the node deletes the patients, tasks and results of the last one.
 
+using FedActors.Data.Processes;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>Gives the folder where node and program meet to one job at a time.</summary>

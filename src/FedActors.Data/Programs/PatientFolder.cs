@@ -11,9 +11,9 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -50,8 +50,8 @@ public sealed class PatientFolder
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
     /// as training patients, because most programs fail without any. <see cref="TestedWeights"/> refuses a program
     /// that learns from them.</summary>
-    public static PatientFolder Create(JobPlan job, Records train, Records heldOut, PatientSource source) =>
-        new(train, job.IsSum ? train : heldOut, source);
+    public static PatientFolder Create(TrainingJob job, Records train, Records heldOut, PatientSource source) =>
+        new(train, job.OnlyTests ? train : heldOut, source);
 
     /// <summary>The usual endings of image files, in lower case.</summary>
     public static ImmutableArray<string> ImageEndings { get; } =
@@ -173,7 +173,7 @@ public sealed class PatientFolder
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
     public PatientFolder Of(ModelPlan model, bool isPrivate)
     {
-        var preparation = Preparation.Of(model);
+        var preparation = model.Preparation;
         if (PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit)
             throw new FaultException(misfit);
         return new PatientFolder(_train.Usable(preparation), _heldOut.Usable(preparation), _source);
@@ -188,7 +188,7 @@ public sealed class PatientFolder
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
     internal string? WithoutTarget(ModelPlan model) =>
-        ColumnChecks.WithoutTarget(Preparation.Of(model).Target, _train.Table, MayQuote);
+        ColumnChecks.WithoutTarget(model.Preparation.Target, _train.Table, MayQuote);
 
     /// <summary>The patients of a task that trains: none is held out. Many scripts test in every task, and fail without
     /// held-out rows. So copies of training patients stand in for them.</summary>

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
@@ -31,7 +31,7 @@ internal sealed class PatientTables(string folder)
         var chosen = kind switch
         {
             TaskKind.Training => patients.ForTraining(),
-            TaskKind.Control => patients.Shuffle([.. Preparation.Of(model).Target.Columns]),
+            TaskKind.Control => patients.Shuffle([.. model.Preparation.Target.Columns]),
             _ => patients,
         };
         var content = chosen.WriteTo(Path.Combine(folder, name));

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
+using FedActors.Analyses.Export;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -8,6 +8,7 @@
 
 using System.Globalization;
 using FedActors.Data.Faults;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;

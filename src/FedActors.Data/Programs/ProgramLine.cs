@@ -9,6 +9,7 @@
 
 using System.Net.Sockets;
 using System.Text.Json;
+using FedActors.Data.Processes;
 
 namespace FedActors.Data.Programs;
 

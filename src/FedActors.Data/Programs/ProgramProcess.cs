@@ -6,6 +6,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;

@@ -1,4 +1,5 @@
 using FedActors.Core.Steps;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;

@@ -1,3 +1,5 @@
+using FedActors.Data.Processes;
+
 namespace FedActors.Data.Programs;
 
 /// <summary>Where a job's program works.</summary>

@@ -1,4 +1,5 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 

@@ -6,9 +6,10 @@
 
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.Data.Programs;
@@ -22,7 +23,7 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
     // A program may read the target in binary32.
     private const double OutcomeSlack = 1e-4;
 
-    private readonly TargetPlan _target = Preparation.Of(job.Model).Target;
+    private readonly TargetPlan _target = job.Model.Preparation.Target;
     private readonly int _rows = heldOut.Rows.Length;
     private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
 

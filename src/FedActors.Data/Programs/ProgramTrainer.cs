@@ -1,5 +1,5 @@
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
@@ -59,7 +59,7 @@ public sealed class ProgramTrainer : ITrainer
     }
 
     /// <inheritdoc />
-    public async ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop)
+    public async ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop)
     {
         _job = ProgramJob.From(job);
         Tasks.ForgetPatients();

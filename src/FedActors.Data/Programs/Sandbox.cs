@@ -8,6 +8,7 @@
 
 using System.ComponentModel;
 using System.Diagnostics;
+using FedActors.Data.Processes;
 
 namespace FedActors.Data.Programs;
 

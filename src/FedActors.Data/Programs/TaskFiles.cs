@@ -9,9 +9,11 @@ using System.Numerics;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
+using FedActors.Data.Processes;
 
 namespace FedActors.Data.Programs;
 

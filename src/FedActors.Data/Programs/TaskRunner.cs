@@ -9,6 +9,7 @@
 //  Protocol: docs/trainers.md
 
 using System.Text.Json;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;

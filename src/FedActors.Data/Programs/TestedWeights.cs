@@ -5,8 +5,7 @@
 //                  dropout on, or fits something that it does not send.
 //  Limit:      these checks find mistakes. A program that wants to deceive can send any figures.
 
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;

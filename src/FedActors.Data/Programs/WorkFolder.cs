@@ -1,8 +1,9 @@
 //  The folder where a program works
-//      At a node, each job has its own: trainers/TRAINER/NAME. NAME is the first half of the hash of the job's plan.
+//      At a node, each job has its own: trainers/TRAINER/NAME. NAME is the first half of the job's hash.
 //      The whole hash would make the path of the socket too long.
 
-using FedActors.Analyses.Training;
+using FedActors.Data.Processes;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 
@@ -18,7 +19,7 @@ internal static class WorkFolder
 
     private const int NameLength = 32;
 
-    public static string Name(JobPlan job) => PlanHash.Of(job).ToString()[..NameLength];
+    public static string Name(Digest job) => job.ToString()[..NameLength];
 
     /// <summary>The full paths of the work folders of one program's jobs.</summary>
     /// <param name="program">The folder trainers/TRAINER. It need not exist.</param>

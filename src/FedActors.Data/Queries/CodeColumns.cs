@@ -13,7 +13,6 @@ using System.Data.Common;
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Queries;
@@ -40,7 +39,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var hasAllTypes = given.Overlaps(["columns", "all_varchar"]);
         var mayAddTypes = !hasAllTypes && !given.Overlaps(["types", "dtypes", "column_types"]);
         var asText = new List<string>();
-        foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM read_csv({arguments})"))
+        foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM read_csv({arguments})"))
         {
             // Other whole numbers keep their spelling anyway. A copied date needs no guess of its format.
             var isText = mayAddTypes && (type == "BIGINT" && hexadecimal.Contains(name)
@@ -82,7 +81,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
             var seesQuotes = type == "JSON"
                 && (parent is null ? uses.SeesQuotesOf(name) : uses.SeesQuotesOf(parent, name, isStructure));
-            if (seesQuotes && Sql.Run(connection, $"""
+            if (seesQuotes && SqlStatements.Run(connection, $"""
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
                 """) is true)
@@ -95,7 +94,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
                 continue;
             // unnest makes a row of each entry of a list, or a column of each field of a structure.
             var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
-            CheckTexts(inner, Sql.TryTypesOf(connection, $"FROM {inner}"), [.. parents, name], isStructure);
+            CheckTexts(inner, SqlStatements.TryTypesOf(connection, $"FROM {inner}"), [.. parents, name], isStructure);
         }
     }
 
@@ -132,7 +131,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     private bool IsPlainText(CsvColumn column) => column.IsGuessedText && !uses.IsConverted(column.Name);
 
     // Whether most texts of the column are numbers, and sort differently as text.
-    private bool HasOtherOrder(string name, string table) => Sql.Run(connection, $"""
+    private bool HasOtherOrder(string name, string table) => SqlStatements.Run(connection, $"""
         SELECT 2 * count(number) > count(*)
             AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
         FROM (SELECT word, try_cast(replace(word, ',', '.') AS DOUBLE) AS number
@@ -150,7 +149,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var ids = columns.Select((one, side) =>
             $"SELECT DISTINCT {side} AS side, {Sql.Name(one.Name)} AS id FROM {one.Spellings}");
         var name = columns[0].Name;
-        if (Sql.Run(connection, $"""
+        if (SqlStatements.Run(connection, $"""
             SELECT true FROM ({string.Join(" UNION ALL ", ids)}) WHERE id IS NOT NULL
             GROUP BY lower(ltrim(trim(id), '0')) HAVING count(DISTINCT side) > 1 AND count(DISTINCT id) = count(*)
             """) is true)
@@ -164,7 +163,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     private void CheckWords(CsvColumn column)
     {
         var (name, text) = (Sql.Name(column.Name), Sql.Text(column.Name));
-        if (Sql.Run(connection,
+        if (SqlStatements.Run(connection,
             $"SELECT true FROM {column.Spellings} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
                 + $"1") is true)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
@@ -177,7 +176,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
     {
         var codes = columns.Select((one, side) =>
             $"SELECT DISTINCT {side} AS side, trim({Sql.Name(one.Name)}::VARCHAR) AS code FROM {one.Spellings}");
-        if (Sql.Run(connection, $"""
+        if (SqlStatements.Run(connection, $"""
             SELECT true
             FROM (SELECT *, replace(code, ',', '.') AS pointed, try_cast(pointed AS DOUBLE) AS number
                   FROM ({string.Join(" UNION ALL ", codes)}))

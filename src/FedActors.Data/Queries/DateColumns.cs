@@ -7,7 +7,6 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 
@@ -27,7 +26,7 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
         // With declared columns, read_json guesses nothing.
         if (!uses.UsesAnyColumn || reader == "read_json" && given.Contains("columns"))
             return;
-        foreach (var (name, type) in Sql.TryTypesOf(connection, $"FROM {reader}({arguments})"))
+        foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM {reader}({arguments})"))
         {
             if (type == "VARCHAR" && uses.IsCastToTime(name))
                 CheckCast(name, $"SELECT {Sql.Name(name)} AS spelling FROM {reader}({arguments})", files);
@@ -93,7 +92,7 @@ internal sealed partial class DateColumns(DbConnection connection, ColumnUses us
             + $"{pattern}, 1)) AS spelling FROM read_json({arguments}, columns = {{{Sql.Text(column)}: 'JSON'}})";
     }
 
-    private string? FindOtherThanIso(string spellings) => Sql.Run(connection, $$"""
+    private string? FindOtherThanIso(string spellings) => SqlStatements.Run(connection, $$"""
         SELECT trim(spelling) FROM ({{spellings}})
         WHERE regexp_matches(spelling, '^\s*\d') AND NOT regexp_matches(spelling, '^\s*\d{4}-\d\d?-\d') LIMIT 1
         """) as string;

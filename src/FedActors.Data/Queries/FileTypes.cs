@@ -7,7 +7,6 @@
 using System.Collections.Immutable;
 using System.Data.Common;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 
@@ -25,10 +24,10 @@ internal static class FileTypes
     {
         var everything = string.Concat(((string[])["sample_size", "maximum_sample_files"])
             .Where(option => !given.Overlaps([option, "columns"])).Select(option => $", {option} = -1"));
-        var types = Sql.TryTypesOf(connection, $"FROM {call}{everything})");
+        var types = SqlStatements.TryTypesOf(connection, $"FROM {call}{everything})");
         mayBeMixed |= types.Exists(column => column.Type.Contains("JSON", StringComparison.Ordinal));
         // Looking at all lines takes longer than reading them, and DuckDB does it several times for one query.
-        var options = types.SequenceEqual(Sql.TryTypesOf(connection, $"FROM {call})")) ? "" : everything;
+        var options = types.SequenceEqual(SqlStatements.TryTypesOf(connection, $"FROM {call})")) ? "" : everything;
         codes.CheckTexts($"{call}{options})", types);
         return options;
     }
@@ -36,7 +35,7 @@ internal static class FileTypes
     /// <summary>The query with plain text instead of each column of the type JSON.</summary>
     public static string WithoutQuotes(DbConnection connection, string query)
     {
-        var texts = Sql.TryTypesOf(connection, query).Where(column => column.Type == "JSON")
+        var texts = SqlStatements.TryTypesOf(connection, query).Where(column => column.Type == "JSON")
             .Select(column => Sql.Name(column.Name)).Select(name => $"{name} ->> '$' AS {name}").ToList();
         return texts.Count == 0
             ? query
@@ -53,7 +52,7 @@ internal static class FileTypes
             return "";
         // A file without any column is damaged. The query's own error says so.
         var files = paths.Select(path => (Name: Path.GetFileName(path),
-                Columns: Sql.TryTypesOf(connection, $"FROM read_parquet({Sql.Text(path)})")))
+                Columns: SqlStatements.TryTypesOf(connection, $"FROM read_parquet({Sql.Text(path)})")))
             .Where(file => file.Columns.Count > 0).ToList();
         foreach (var same in files.SelectMany(file => file.Columns.Select(one => (File: file, one.Name, one.Type)))
             .GroupBy(column => column.Name, StringComparer.OrdinalIgnoreCase))

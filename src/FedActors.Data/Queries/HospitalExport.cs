@@ -19,13 +19,13 @@ public static class HospitalExport
         using var database = new DuckDBConnection("DataSource=:memory:");
         database.Open();
         var declarations = fields.Select(field => field.Declaration).Append($"{PatientRoles.HeldOut} BOOLEAN");
-        Sql.Run(database, $"CREATE TABLE patients ({string.Join(", ", declarations)})");
+        SqlStatements.Run(database, $"CREATE TABLE patients ({string.Join(", ", declarations)})");
         using (var table = database.CreateAppender("patients"))
         {
             Append(table, fields, hospital.Train, isHeldOut: false);
             Append(table, fields, hospital.Test, isHeldOut: true);
         }
-        Sql.Run(database, $"COPY patients TO {Sql.Text(path)} (FORMAT parquet)");
+        SqlStatements.Run(database, $"COPY patients TO {Sql.Text(path)} (FORMAT parquet)");
     }
 
     private static void Append(DuckDBAppender table, List<Field> fields, Records records, bool isHeldOut)

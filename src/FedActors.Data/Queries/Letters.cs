@@ -26,6 +26,6 @@ internal static class Letters
     public static string Joined(string word)
     {
         lock (Gate)
-            return (string)Sql.Run(Database.Value, $"SELECT nfc_normalize({Sql.Text(word)})")!;
+            return (string)SqlStatements.Run(Database.Value, $"SELECT nfc_normalize({Sql.Text(word)})")!;
     }
 }

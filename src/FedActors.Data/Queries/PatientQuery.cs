@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 
@@ -96,7 +95,7 @@ public static partial class PatientQuery
 
         string WithCasts(DbConnection connection, string query)
         {
-            foreach (var (name, type) in Sql.TypesOf(connection, query))
+            foreach (var (name, type) in SqlStatements.TypesOf(connection, query))
             {
                 if (!IsPlain(type) || isCopied is not null && isCopied(name))
                     others[name] = type;

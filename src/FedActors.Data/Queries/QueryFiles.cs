@@ -13,7 +13,6 @@ using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -122,7 +121,7 @@ internal static partial class QueryFiles
         opening.GetAwaiter().GetResult();
         // With a small buffer for the result, only one thread reads a CSV file. But the database does not count long
         // texts towards the buffer's size. So the buffer gets only a small part of the memory.
-        Sql.Run(connection, $"""
+        SqlStatements.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
@@ -132,7 +131,7 @@ internal static partial class QueryFiles
         var withPaths = Rewrite(_ => "");
         if (source.KeepsPatientsApart)
             QueryRules.Check(source with { Query = withPaths });
-        var tree = Sql.TreeOf(connection, withPaths);
+        var tree = SqlStatements.TreeOf(connection, withPaths);
         if (tree["statements"] is JsonArray and [{ } first] && first["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
@@ -166,7 +165,7 @@ internal static partial class QueryFiles
         {
             var options = FileTypes.OfParquet(connection, reading.Paths, OptionsIn(own), source.Where);
             var table = $"read_parquet({reading.Arguments}{own}{options})";
-            codes.CheckTexts(table, Sql.TryTypesOf(connection, $"FROM {table}"));
+            codes.CheckTexts(table, SqlStatements.TryTypesOf(connection, $"FROM {table}"));
             return options;
         }
 

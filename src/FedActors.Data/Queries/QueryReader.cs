@@ -10,7 +10,6 @@ using Apache.Arrow;
 using Apache.Arrow.Types;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Faults;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using Column = FedActors.Analyses.Tables.Column;

@@ -8,7 +8,6 @@
 using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 
@@ -37,7 +36,7 @@ internal static partial class QueryRules
     {
         using var connection = new DuckDBConnection("DataSource=:memory:");
         connection.Open();
-        var tree = Sql.TreeOf(connection, source.Query);
+        var tree = SqlStatements.TreeOf(connection, source.Query);
         // DuckDB itself refuses a text that is not SQL, with a message that names the line.
         if (source.Database == PatientSource.Files && tree.Text("error_type") == "parser")
             return;

@@ -60,7 +60,7 @@ internal static partial class QueryServer
             {
                 // Never committed: even a read-only transaction can write large objects, or EXPLAIN ANALYZE a CREATE.
                 connection.BeginTransaction();
-                Sql.Run(connection, "SET TRANSACTION READ ONLY");
+                SqlStatements.Run(connection, "SET TRANSACTION READ ONLY");
             }
             return new OpenQuery(connection, source.Query, GuessesTypes: false);
         }
@@ -110,7 +110,7 @@ internal static partial class QueryServer
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query returns no table.", source.Where,
                 "Write one SELECT without anything else."));
         if (source.KeepsPatientsApart)
-            QueryRules.Check(source, (string[])Sql.Run(command.Connection!,
+            QueryRules.Check(source, (string[])SqlStatements.Run(command.Connection!,
                 "SELECT array_agg(DISTINCT proname::text) FROM pg_catalog.pg_proc WHERE prokind = 'a'")!);
         // The type numeric can have more digits than the driver reads, for example after a division.
         return !columns.Exists(column => column.IsDecimal) ? query : $"""

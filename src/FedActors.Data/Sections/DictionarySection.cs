@@ -1,3 +1,8 @@
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Data.Sections;
 
 /// <summary>Reads the section <c>dictionary</c>.</summary>
@@ -10,20 +15,15 @@ public static class DictionarySection
     public static DataDictionary Read(ISectionReader section)
     {
         var names = section.KeysAsWritten;
-        if (NamePattern.FindExcess(names) is { } excess)
-        {
-            section.Report(InputFaults.ValueOutOfRange, excess, "", "Give the columns shorter names in the query.");
-            return new DataDictionary();
-        }
         if (names.Count == 0)
             section.Report(InputFaults.MissingKey, "The dictionary declares no column.", "",
                 "Write dictionary { age { type = number, minimum = 0, maximum = 110 } }.");
-        foreach (var name in names.Where(DataDictionary.IsReserved))
-            section.Report(InputFaults.NotAllowedTogether,
-                $"The column '{name}' has a special meaning, and no job can reach it.", name, "Remove its entry.");
-        foreach (var name in names.Except(names.Distinct(StringComparer.OrdinalIgnoreCase)))
-            section.Report(InputFaults.DuplicateName, $"'{name}' appears twice.", name, "Declare each column once.");
-        return new DataDictionary(names.Select(name => ReadColumn(section.Section(name), name)));
+
+        var dictionary = new DataDictionary(names.Select(name => ReadColumn(section.Section(name), name)));
+        // A key that could not be read has its fault already.
+        foreach (var fault in dictionary.FindFaults().Where(fault => !section.IsFaulty(fault.Where)).ToList())
+            section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
+        return dictionary;
     }
 
     private static DeclaredColumn ReadColumn(ISectionReader entry, string name)
@@ -34,41 +34,28 @@ public static class DictionarySection
             Label = entry.Text("label", ""),
             Missing = [.. entry.Cells("missing")],
         };
+        // A boolean needs no further key, so it gives no further fault.
         if (entry.IsFaulty("type"))
-            return column;
+            return column with { Type = ColumnType.Boolean };
         if (column.Type == ColumnType.Number)
             column = ReadNumber(entry, column);
         if (column.Type == ColumnType.Category)
-            column = ReadCategory(entry, column);
+            column = column with { Values = [.. entry.Cells("values")] };
         entry.Done();
         return column;
     }
 
     private static DeclaredColumn ReadNumber(ISectionReader entry, DeclaredColumn column)
     {
-        const double Largest = 1e18;
-        column = column with
+        const double Largest = DeclarationRules.Largest;
+        return column with
         {
             Unit = entry.Text("unit", ""),
             Minimum = ReadOptional("minimum", -Largest),
             Maximum = ReadOptional("maximum", -Largest),
             Step = ReadOptional("step", 1 / Largest),
         };
-        if (column.Minimum >= column.Maximum)
-            entry.Report(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", "Correct the range.");
-        return column;
 
         double? ReadOptional(string key, double least) => entry.Has(key) ? entry.Number(key, least, Largest) : null;
-    }
-
-    private static DeclaredColumn ReadCategory(ISectionReader entry, DeclaredColumn column)
-    {
-        var values = entry.Cells("values");
-        if (values.Count == 0 && !entry.IsFaulty("values"))
-            entry.Report(InputFaults.MissingKey, "A category needs its values.", "values", "Write values = [F, M].");
-        if (values.Except(column.Missing).Count() < values.Count)
-            entry.Report(InputFaults.DuplicateName, "A value appears twice in values and missing.", "values",
-                "Name each value once.");
-        return column with { Values = [.. values] };
     }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Data.Sections;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Reports.Comparisons;
 
@@ -48,12 +50,12 @@ public sealed record ComparedMetrics : TestedMetrics
 
     /// <summary>Evaluates a model; null if there are neither predictions nor values of a declared metric.</summary>
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
-    /// <exception cref="Core.Faults.FaultException">FA-4004: an answer is not finite.</exception>
+    /// <exception cref="FaultException">FA-4004: an answer is not finite.</exception>
     public static ComparedMetrics? Of(Predictions predictions, double threshold)
     {
         var hasCases = predictions.Truth.Rows > 0;
         var figures = hasCases ? new ComparedMetrics(ModelEvaluation.Estimate(predictions, threshold)) : null;
-        var all = FederatedEvaluation.AddOwn(figures, predictions.Own, fewestPatients: 1);
+        var all = Metrics.AddOwn(figures, predictions.Own, fewestPatients: 1);
         return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
     }
 

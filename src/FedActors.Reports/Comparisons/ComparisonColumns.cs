@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Comparisons;
 

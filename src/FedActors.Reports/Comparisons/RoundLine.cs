@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Scoring;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,3 +1,5 @@
+using FedActors.Reports.Wording;
+
 namespace FedActors.Reports.Consoles;
 
 /// <summary>A page of a console, with everything around it.</summary>

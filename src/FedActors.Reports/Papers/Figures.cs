@@ -1,8 +1,10 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Reports.Plots;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Papers;
 
@@ -34,7 +36,7 @@ public static class Figures
     /// <summary>Empty for a training and a description, whose reports draw their own figures.</summary>
     public static IEnumerable<Figure> List(JobResult result)
     {
-        if (result.Analysis is JobPlan.Train or JobPlan.Describe)
+        if (result.Analysis is TrainKind.Key or DescribeKind.Key)
             return [];
         Figure?[] figures =
         [

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Reports.TableOne;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Papers;
 
@@ -26,9 +28,9 @@ public static class PaperTables
     /// <summary>Empty for a training, whose report has other tables.</summary>
     public static IEnumerable<TextTable> List(JobResult result)
     {
-        if (result.Analysis == JobPlan.Train)
+        if (result.Analysis == TrainKind.Key)
             return [];
-        if (result.Analysis == JobPlan.Describe)
+        if (result.Analysis == DescribeKind.Key)
             return [DescriptionTable.Write(result)];
         // The main answer comes first.
         TextTable?[] tables = result.Formula is null
@@ -40,8 +42,6 @@ public static class PaperTables
             ];
         return tables.OfType<TextTable>();
     }
-
-    internal static string WriteP(double? p) => p is >= 0 and var chance ? ResultText.Chance(chance) : ResultText.None;
 
     /// <summary>An estimate and its interval, as ratios if the result has them.</summary>
     internal static string WriteEffect(JobResult result, double estimate, double low, double high) =>
@@ -78,7 +78,7 @@ public static class PaperTables
     {
         if (result.Terms.IsEmpty)
             return null;
-        var rows = result.Terms.Select(term => new[] { term.Name, WriteTerm(term), WriteP(term.P) });
+        var rows = result.Terms.Select(term => new[] { term.Name, WriteTerm(term), ResultText.PValue(term.P) });
         if (result.Formula is null)
             return new TextTable(
                 "calibration-table", "Calibration", ["", NameEffect(result)], [.. rows.Select(row => row[..2])])
@@ -105,7 +105,7 @@ public static class PaperTables
         var rows = tests.Select(test => new[]
         {
             test.Name, $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}",
-            test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}", WriteP(test.P),
+            test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}", ResultText.PValue(test.P),
         });
         return new TextTable("test-table", "Tests", ["Test", "Statistic", "df", "p"], [.. rows])
         {
@@ -188,7 +188,7 @@ public static class PaperTables
         [
             WriteEffect(result, values[0], values[2], values[3]), ResultText.Short(values[5]),
                 ResultText.Percent(values[6] / 100),
-            ResultText.Short(values[7]), WriteP(values[8]), ResultText.Count(values[9]),
+            ResultText.Short(values[7]), ResultText.PValue(values[8]), ResultText.Count(values[9]),
         ]);
 
     private static TextTable? WriteFit(JobResult result)

@@ -1,5 +1,5 @@
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 
 namespace FedActors.Reports.Papers;
 

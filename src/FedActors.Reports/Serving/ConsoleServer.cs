@@ -1,8 +1,7 @@
+using System.Net.Sockets;
 using System.Security.Claims;
-using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Reports;
-using FedActors.Roles;
+using FedActors.Reports.Layout;
 using Microsoft.AspNetCore.Antiforgery;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
@@ -45,8 +44,8 @@ public sealed class ConsoleServer : IAsyncDisposable
         AddServices(builder.Services.AddSingleton(console).AddSingleton(clock));
         _app = builder.Build();
         _app.Use(GuardAsync).UseRouting().UseAuthentication().Use(RequireLoginAsync);
-        MapAsset("/style.css", "text/css", Pages.ReadResource("report.css") + Pages.ReadResource("console.css"));
-        MapAsset("/live.js", "text/javascript", Pages.ReadResource("live.js"));
+        MapAsset("/style.css", "text/css", Assets.Read("report.css") + Assets.Read("console.css"));
+        MapAsset("/live.js", "text/javascript", Assets.Read("live.js"));
         _app.MapPost("/logout", LogOutAsync);
         door.MapLogin(_app);
         console.MapPages(_app);

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Security.Claims;
 using System.Security.Cryptography;
-using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;

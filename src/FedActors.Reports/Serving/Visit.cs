@@ -2,13 +2,10 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
-using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Reports;
 using FedActors.Reports.Consoles;
+using FedActors.Reports.Layout;
 using Microsoft.AspNetCore.Antiforgery;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,7 +20,7 @@ public sealed partial class Visit(HttpContext context)
     // A report has its style in the page, and no script.
     private static readonly string ReportPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; "
         + "form-action 'none'; style-src 'sha256-"
-        + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(Pages.ReadResource("report.css"))))}'";
+        + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(Assets.Read("report.css"))))}'";
 
     public static Fault UnknownPage { get; } = new(
         ConsoleFaults.PageUnknown, "There is no such page.", "", "Begin at the link that 'fedactors console' prints.");

@@ -1,6 +1,6 @@
 using FedActors.Analyses.Describe;
 using FedActors.Core.Results;
-using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
 
@@ -96,7 +96,7 @@ internal sealed class DescriptionTable
         {
             if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } found)
                 continue;
-            _rows.Extend(1 + Sizes.Length, [PaperTables.WriteP(found.P), name, difference]);
+            _rows.Extend(1 + Sizes.Length, [ResultText.PValue(found.P), name, difference]);
             return;
         }
     }

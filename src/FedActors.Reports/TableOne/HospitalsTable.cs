@@ -1,7 +1,7 @@
 using System.Globalization;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
 

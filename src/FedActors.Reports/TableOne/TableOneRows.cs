@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
 

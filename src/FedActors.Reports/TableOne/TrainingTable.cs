@@ -1,5 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
 

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 
 namespace FedActors.TestKit;
 

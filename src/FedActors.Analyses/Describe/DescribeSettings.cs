@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Analyses.Describe;
+
+/// <summary>The keys of <c>analysis = describe</c>.</summary>
+public sealed record DescribeSettings
+{
+    /// <summary>Empty: all declared columns.</summary>
+    public ImmutableArray<InputSettings> Inputs { get; init; } = [];
+
+    [Setting("The column that divides the patients into groups: a boolean, or a category with up to eight values. "
+        + "Give either this or target.", Example = "arm")]
+    public string? By { get; init; }
+
+    /// <summary>As in a training. With a time and an event, the result has a survival curve.</summary>
+    public TargetSettings Target { get; init; } = new();
+
+    /// <summary>The inputs and the target before the dictionary has added anything.</summary>
+    /// <exception cref="FaultException">The settings of an input or of the target do not fit together.</exception>
+    public Preparation ToPreparation()
+    {
+        // Readers of statistics want the measurement, not its logarithm.
+        var inputs = Inputs.Select(input => input.ToPlan() with { Transform = Transform.None });
+        return new Preparation([.. inputs], ReadTarget());
+    }
+
+    private TargetPlan ReadTarget()
+    {
+        if (!Target.Labels.IsEmpty)
+            throw SettingFault.Forbid("target", "a description cannot divide its patients by several labels");
+        if (By is not { } by)
+            return Target.ToPlan(usualKind: null);
+        if (!Target.IsEmpty)
+            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "by", "A description takes either by or target.",
+                "Remove one of them.");
+        if (by.Length == 0)
+            throw SettingFault.Refuse(
+                InputFaults.ValueOutOfRange, "by", "The name of the column is empty.", "Name a column of the query.");
+        return new TargetPlan { Column = by };
+    }
+}

@@ -1,5 +1,0 @@
-namespace FedActors.Analyses.Evaluation;
-
-/// <summary>The patients that tested the final model.</summary>
-/// <param name="HeldOut">False if they also trained it.</param>
-public sealed record TestedPatients(bool HeldOut, double Patients);

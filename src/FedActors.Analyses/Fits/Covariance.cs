@@ -1,0 +1,33 @@
+//  The covariance of the parameters
+//      It is H⁻¹, where H is the Hessian of the objective. A linear regression multiplies it by the variance of its
+//      errors. The robust form is H⁻¹ (sum of s s') H⁻¹, with one score s for each patient or row, and without a
+//      factor for small samples.
+//  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4.4; Liang, Zeger, Biometrika 1986;73:13.
+//  Holds:    at the minimum without a penalty. With a penalty, it is approximate.
+
+using FedActors.Analyses.Numerics;
+
+namespace FedActors.Analyses.Fits;
+
+/// <param name="sums">The covariance is robust if they have products of scores.</param>
+/// <param name="dispersion">The variance of a linear regression's errors; else 1.</param>
+internal sealed class Covariance(Objective objective, FitSums sums, int[] aliased, double dispersion)
+{
+    public Cholesky Hessian { get; } = objective.Factorise(sums.Derivatives, objective.ListFree(aliased));
+
+    /// <summary>The covariance of each parameter with a term. <see cref="Contrast.Apply"/> then gives the covariance
+    /// of two terms.</summary>
+    public double[] Relate(Contrast term)
+    {
+        if (sums.ScoreProducts.Length == 0)
+            return RelateByModel(term);
+        var influence = Hessian.Solve(term.ToVector(objective.Layout.Length));
+        var spread = OuterProducts.Multiply(sums.ScoreProducts, influence);
+        return Hessian.Solve(
+            [.. spread.Select((value, i) => value + dispersion * objective.ReadPenalty(i) * influence[i])]);
+    }
+
+    /// <summary>As <see cref="Relate"/>, if the model is right.</summary>
+    public double[] RelateByModel(Contrast term) =>
+        Array.ConvertAll(Hessian.Solve(term.ToVector(objective.Layout.Length)), value => dispersion * value);
+}

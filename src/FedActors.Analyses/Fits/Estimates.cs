@@ -1,0 +1,224 @@
+using FedActors.Analyses.Numerics;
+using FedActors.Core.Results;
+
+namespace FedActors.Analyses.Fits;
+
+/// <summary>The coefficients of a finished fit in the units of their columns, and the rules that decide which of
+/// their numbers may be published. Columns count from 0.</summary>
+internal sealed class Estimates
+{
+    // Under separation, each step moves a coefficient by about 1.
+    private const double LongStep = 0.01;
+
+    // In log odds or log hazard, for a scaled input. Newton's step for an indicator that separates is about 1 or more.
+    private const double RestrainedStep = 0.9;
+
+    // Distances from the best fit, in standard errors.
+    private const double Reached = 0.01, TooFarForIntervals = 1;
+
+    // A smaller share in an aliased column is a rounding error.
+    private const double SmallestShare = 1e-6;
+
+    private readonly FitMethod _method;
+    private readonly Fit _fit;
+    private readonly Objective _objective;
+    private readonly Contrast[] _terms;
+    private readonly Covariance? _covariance;
+    private readonly double[]?[] _relations;
+
+    /// <summary>For a formula, which has one coefficient for each column.</summary>
+    public Estimates(FitMethod method, Fit fit)
+        : this(method, fit, [.. Enumerable.Range(0, method.Columns).Select(column => Unscale(method, fit, column))])
+    {
+    }
+
+    /// <param name="terms">Turn the parameters into the coefficients.</param>
+    public Estimates(FitMethod method, Fit fit, Contrast[] terms)
+    {
+        _method = method;
+        _fit = fit;
+        _objective = method.Objective;
+        _terms = terms;
+        _relations = new double[]?[terms.Length];
+        if (fit.Final is { } final && !_objective.IsWide)
+            _covariance = new Covariance(_objective, final.Sums, Search.Aliased, Dispersion);
+        if (Search.Status == FitStatus.Given && fit.Final is not null)
+            Distance = MeasureDistance();
+        Converged = CheckConvergence();
+    }
+
+    public Search Search => _fit.Search!;
+
+    /// <summary>Null if nothing has shown it, or the opposite.</summary>
+    public bool? Converged { get; }
+
+    public bool IsConverged => Converged == true;
+
+    public bool IsPenalised => _objective.L2 > 0;
+
+    /// <summary>After gradient steps: the most that one of Newton's steps would move a coefficient, in the model's
+    /// standard errors. For a wide model, the step moves only one parameter. 0 after an exact fit.</summary>
+    public double Distance { get; }
+
+    /// <summary>Whether the coefficients have standard errors.</summary>
+    public bool HasErrors
+    {
+        get
+        {
+            if (_covariance is null || Freedom < 1)
+                return false;
+            if (Search.Status != FitStatus.Given)
+                return true;
+            // Gradient steps divide an effect among aliased inputs, so the errors would belong to other estimates.
+            return Distance < TooFarForIntervals && (IsPenalised || Search.Aliased.Length == 0);
+        }
+    }
+
+    /// <summary>The estimated parameters, with the hospitals' own intercepts.</summary>
+    public double Rank
+    {
+        get
+        {
+            var ownIntercepts = _method.HasOwnIntercepts ? _fit.Final!.Glm!.Hospitals : 0;
+            return _objective.ListFree(Search.Aliased).Length + ownIntercepts;
+        }
+    }
+
+    /// <summary>The rows, or the sum of their frequencies.</summary>
+    public double Observations => _method.Weights == WeightKind.Frequency
+        ? Math.Round(_fit.Final!.Sums.Derivatives.Rows * _fit.Moments!.MeanWeight)
+        : _fit.Final!.Sums.Derivatives.Rows;
+
+    public double ResidualDf => Observations - Rank;
+
+    public double Deviance => 2 * _fit.Final!.Sums.Derivatives.Loss;
+
+    /// <summary>The variance of a linear regression's errors; 1 for other models.</summary>
+    public double Dispersion => _method.IsGaussian ? Deviance / Math.Max(1, ResidualDf) : 1;
+
+    // The degrees of freedom of Student's t; null for the normal distribution.
+    private double? Freedom
+    {
+        get
+        {
+            if (!_method.IsGaussian)
+                return null;
+            // A job that asks for robust errors gets R's coeftest, which counts rows. Unasked, the safer count applies.
+            return _method.Errors == StandardErrors.Automatic ? _fit.Counts!.Patients - Rank : ResidualDf;
+        }
+    }
+
+    /// <summary>Whether the coefficient grows without end.</summary>
+    public bool IsInfinite(int column)
+    {
+        if (Search.Status != FitStatus.Separated)
+            return false;
+        var term = _terms[column];
+        // The intercept of centred columns moves with every other coefficient, and these moves can cancel.
+        if (term.IsIntercept && !_objective.IsWide)
+            return Math.Abs(term.Apply(Search.Step)) > LongStep;
+        return term.Parts.Any(part => Search.Separated.Contains(part.Parameter));
+    }
+
+    public bool IsAliased(int column) => Search.Aliased.Contains(_terms[column].Parameter);
+
+    /// <summary>Whether the coefficient has an estimate.</summary>
+    public bool Exists(int column)
+    {
+        var isLeftOut = IsAliased(column) && Search.Point[_terms[column].Parameter] == 0;
+        return Search.Status != FitStatus.Unfinished && !isLeftOut && !IsInfinite(column);
+    }
+
+    /// <summary>The coefficients that would move far, if there were no penalty and the fit went on.</summary>
+    public int[] ListRestrained()
+    {
+        if (_covariance is null || _method.IsGaussian)
+            return [];
+        var plain = _objective with { L2 = 0 };
+        var sums = _fit.Final!.Sums.Derivatives;
+        var step = plain.Factorise(sums, plain.ListFree(Search.Aliased)).Solve(sums.Gradient);
+        return [.. Enumerable.Range(0, _terms.Length).Where(column =>
+            !_terms[column].IsIntercept && Math.Abs(step[_terms[column].Parameter]) > RestrainedStep)];
+    }
+
+    /// <summary>Whether the coefficient means the same as without aliasing. If a hospital lacks the reference of a
+    /// category, for example, the other levels are compared with the last one.</summary>
+    public bool KeepsItsMeaning(int column) => Array.TrueForAll(Search.Aliased, aliased =>
+    {
+        var sums = _fit.Final!.Sums.Derivatives;
+        var shares = _covariance!.Hessian.Solve([.. _terms.Select((_, k) => sums.ReadCurvature(k, aliased))]);
+        return Math.Abs(shares[column]) < SmallestShare;
+    });
+
+    /// <summary>The value; 0 for an aliased column.</summary>
+    public double Read(int column) => _terms[column].Constant + _terms[column].Apply(Search.Point);
+
+    public double ReadCovariance(int first, int second) =>
+        _terms[first].Apply(_relations[second] ??= _covariance!.Relate(_terms[second]));
+
+    public JobResult.Term Publish(int column, string name)
+    {
+        if (!Exists(column))
+            return new JobResult.Term(name, null, null, null, null, null);
+        var error = HasErrors ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
+        if (error is not (> 0 and < double.PositiveInfinity))
+            return new JobResult.Term(name, Read(column), null, null, null, null);
+        var term = Significance.Describe(name, Read(column), error, Freedom);
+        var isBiased = IsPenalised || (Search.Status == FitStatus.Given && !IsConverged);
+        return isBiased ? term with { P = null } : term;
+    }
+
+    /// <summary>Wald's test that all these coefficients are 0. A linear regression has an F test.</summary>
+    public ResultTest Test(string name, IEnumerable<int> columns)
+    {
+        int[] kept = [.. columns.Except(Search.Aliased)];
+        if (!HasErrors || !Array.TrueForAll(kept, Exists))
+            return new ResultTest(name, double.NaN, kept.Length, double.NaN);
+        var test = Significance.TestAllZero(
+            name, Array.ConvertAll(kept, Read), (i, j) => ReadCovariance(kept[i], kept[j]));
+        // With few clusters, a robust covariance can be singular.
+        if (test.Df < kept.Length)
+            return new ResultTest(name, double.NaN, kept.Length, double.NaN);
+        return Freedom is { } freedom ? Significance.TestF(name, test.Statistic / test.Df, test.Df, freedom) : test;
+    }
+
+    private bool? CheckConvergence()
+    {
+        if (Search.Status != FitStatus.Given)
+            return Search.Status == FitStatus.Converged;
+        if (_fit.Final is null)
+            return null;
+        if (Distance > Reached || (!IsPenalised && ListRestrained().Length > 0))
+            return false;
+        // The diagonal of the Hessian can show that a fit is unfinished, but not that it is finished.
+        return _objective.IsWide ? null : true;
+    }
+
+    private double MeasureDistance()
+    {
+        var sums = _fit.Final!.Sums.Derivatives;
+        var gradient = _objective.Differentiate(Search.Point, sums);
+        if (_covariance is null)
+        {
+            var dispersion = Dispersion;
+            var distances = _objective.ListFree(Search.Aliased).Select(i =>
+                CountErrors(gradient[i], dispersion * (sums.ReadCurvature(i, i) + _objective.ReadPenalty(i))));
+            return distances.Append(0).Max();
+        }
+        var step = _covariance.Hessian.Solve(gradient);
+        return _terms.Max(term => CountErrors(term.Apply(step), term.Apply(_covariance.RelateByModel(term))));
+    }
+
+    private static double CountErrors(double change, double variance) =>
+        variance > 0 ? Math.Abs(change) / Math.Sqrt(variance) : 0;
+
+    private static Contrast Unscale(FitMethod method, Fit fit, int column)
+    {
+        var moments = fit.Moments!;
+        var own = new Contrast.Part(column, 1 / moments.Scales[column]);
+        if (!method.HasIntercept || column > 0)
+            return new Contrast("", [own]);
+        var shifts = moments.Centres.Select((centre, k) => new Contrast.Part(k, -centre / moments.Scales[k])).Skip(1);
+        return new Contrast("", [own, .. shifts]) { IsIntercept = true };
+    }
+}

@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+
+namespace FedActors.Analyses.Fits;
+
+/// <summary>A fit and its rows.</summary>
+/// <param name="Read">Runs at a hospital. The table's features are the columns of the fit.</param>
+internal sealed record FitInput(FitMethod Method, Func<JobPatients, CancellationToken, ValueTask<PatientTable>> Read)
+{
+    /// <summary>Runs at a hospital before each sum, and says whether its table suits the fit.</summary>
+    public Func<JobPatients, Readiness> Check { get; init; } = _ => new Readiness(null, 1);
+}
+
+/// <summary>Fits one model as if all rows were in one place. Another part publishes it.</summary>
+/// <param name="name">Names the steps, and tells the fits of one job apart.</param>
+/// <param name="inputIn">What earlier sums have decided; null if there is nothing to fit.</param>
+internal sealed class FitModel(JobContext job, string name, int mostSums, Func<State, FitInput?> inputIn) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(mostSums) { IsExact = true, Sums = [FitQuestion.Sums] };
+
+    public Fit Read(State state) => state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);
+
+    /// <summary>The state in which <see cref="Read"/> finds this fit.</summary>
+    public State Keep(State state, Fit fit)
+    {
+        var others = state.Find<Fits>()?.ByName ?? ImmutableSortedDictionary<string, Fit>.Empty;
+        return state.With(new Fits(others.WithComparers(StringComparer.Ordinal).SetItem(name, fit)));
+    }
+
+    /// <summary>The question of the next sum; null if the fit needs none.</summary>
+    public FitQuestion? Ask(State state)
+    {
+        if (inputIn(state) is not { } input || input.Method.PlanStep(Read(state)) is not { } step)
+            return null;
+        return new FitQuestion(input, step);
+    }
+
+    public Step? NextStep(State state) =>
+        Ask(state) is { } question ? new SumStep(name.Split(' ')[0], job, question) : null;
+
+    public State Fold(State state, OpenSum sum) =>
+        Keep(state, Ask(state)!.Step.Fold(WideNumbers.Read(sum.Totals.AsSpan())));
+
+    public JobResult Finish(State state, JobResult result) => result;
+
+    [Finding("fits")]
+    private sealed record Fits(ImmutableSortedDictionary<string, Fit> ByName);
+}

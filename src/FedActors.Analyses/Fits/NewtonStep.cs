@@ -1,0 +1,30 @@
+using FedActors.Analyses.Tables;
+
+namespace FedActors.Analyses.Fits;
+
+/// <summary>One step of Newton's method: the loss, the gradient and the Hessian at the proposed point.</summary>
+internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
+{
+    public int Length => RowCounts.Length + Derivatives.Measure(method.Columns);
+
+    private bool IsFirst => fit.Search!.Sums == 0;
+
+    public double[] Sum(PatientTable rows)
+    {
+        var point = fit.Search!.Propose();
+        var derivatives = method.Differentiate(method.Prepare(rows, fit, point), fit, point);
+        var counts = IsFirst ? RowCounts.Count(rows).ToNumbers() : new double[RowCounts.Length];
+        return [.. counts, .. derivatives.ToNumbers()];
+    }
+
+    public Fit Fold(double[]? totals)
+    {
+        if (totals is null)
+            return method.Advance(fit, sums: null, FitStage.Newton);
+        var sums = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Columns);
+        var next = method.Advance(fit, sums, FitStage.Newton);
+        if (!IsFirst)
+            return next;
+        return next with { Counts = RowCounts.Read(totals), AtZero = method.IsCox ? sums : null };
+    }
+}

@@ -1,0 +1,82 @@
+//  Leave one hospital out, without a sum that lacks a hospital
+//      The difference of two sums, with and without a hospital, would be that hospital's share. So each hospital
+//      subtracts its own derivatives from the public totals, and takes one Newton step. This model never leaves it.
+//  Error:    none for a linear regression. For a logistic one, the step is the first of a refit.
+//  Source:   Pregibon, Ann. Statist. 1981;9:705.
+
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Fits;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>Tests a regression at each hospital, as if that hospital had not taken part.</summary>
+internal sealed class LeaveOneHospitalOut(RegressionJob regression)
+{
+    // A smaller share of a column's curvature is a rounding error of the subtraction.
+    private const double LeastShare = 1e-9;
+
+    public IEnumerable<IAnalysis> ListParts()
+    {
+        yield return new Publication(new Disclosure(MostRounds: 0), (_, result) => Explain(result));
+        yield return new TestPredictions(regression.Job, CreateModel,
+            "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
+        if (regression.Settings.Family != RegressionFamily.Gaussian)
+            yield return new CountLongSteps(regression);
+    }
+
+    private JobResult Explain(JobResult result) => result.Explain(
+        "The metrics come from leave-one-hospital-out validation. Each hospital removed its own part from the total "
+        + "derivatives, took one Newton step, and tested that model on its own patients. "
+        + (regression.Settings.Family == RegressionFamily.Gaussian ? "This equals a refit." : "This approximates a refit.")
+        + " The predictions of all hospitals were pooled, without weights.");
+
+    private TestedModel? CreateModel(State state)
+    {
+        var fit = regression.Fitting.Read(state);
+        if (fit.Search!.Status != FitStatus.Converged)
+            return null;
+        var input = regression.CreateInput(state);
+        var mean = fit.Moments!.OutcomeMean;
+        ModelTest test = input.Method.IsGaussian
+            ? new NumberTest(new Spread(mean, fit.Moments.OutcomeDeviation), new TargetPlan())
+            : new BinaryTest(mean, Metric.ChooseThreshold(mean), EvaluationPlan.UsualSpecificity);
+        return new TestedModel(
+            async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), test);
+    }
+
+    private static Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)
+    {
+        rows = method.Prepare(rows, fit, fit.Search!.Point);
+        if (LeaveOut(method, fit, rows) is not { } without)
+            return null;
+        var scores = Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, without));
+        var truth = method.IsGaussian ? rows.Outcomes : Outcomes.Binary([.. rows.Labels]);
+        return new Predictions(scores.Select(method.Family!.Predict).ToArray(), truth) { Patients = rows.UnitOfRow };
+    }
+
+    /// <summary>The coefficients without these prepared rows; null if the other hospitals cannot estimate them.
+    /// </summary>
+    public static double[]? LeaveOut(FitMethod method, Fit fit, PatientTable rows)
+    {
+        var point = fit.Search!.Point;
+        var all = fit.Final!.Sums.Derivatives;
+        var own = method.Differentiate(rows, fit, point);
+        var others = Derivatives.Read(
+            [.. all.ToNumbers().Zip(own.ToNumbers(), (total, part) => total - part)], point.Length);
+        var free = method.Objective.ListFree(fit.Search.Aliased);
+        var hessian = new Cholesky(others.ReadCurvature, free, LeastShare);
+        if (hessian.Kept.Count < free.Length
+            || free.Any(k => others.ReadCurvature(k, k) < LeastShare * all.ReadCurvature(k, k)))
+            return null;
+        return [.. point.Zip(hessian.Solve(others.Gradient), (value, step) => value - step)];
+    }
+}

@@ -1,0 +1,17 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>The analysis <c>regression</c>. See Regression.md.</summary>
+public sealed class RegressionKind : AnalysisKind<RegressionSettings>
+{
+    public const string Key = "regression";
+
+    public override string Name => Key;
+
+    public override string Summary => "Fits a formula exactly, as R does with pooled data.";
+
+    protected override IAnalysis Create(RegressionSettings settings, JobContext job) =>
+        new Sequence(new RegressionJob(settings, job).ListParts());
+}

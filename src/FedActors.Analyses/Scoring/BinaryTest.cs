@@ -1,0 +1,191 @@
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Models;
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Analyses.Scoring;
+
+/// <summary>Tests probabilities of yes or no.</summary>
+/// <param name="share">The share of yes.</param>
+/// <param name="threshold">The probability from which a case counts as positive.</param>
+/// <param name="specificity">The result also gives the threshold that reaches this specificity.</param>
+internal sealed class BinaryTest(double share, double threshold, double specificity) : ModelTest
+{
+    // The further ratios. Each of the three thresholds has a sensitivity and a specificity.
+    private const int Risk = RiskRatios.Count, Brier = Risk + 1, Binning = Risk + 2;
+    private const int Thresholds = Risk + 3, Calibration = Thresholds + 6;
+    private const int MostPoints = 200;
+
+    // For each decision: the rows above it with and without the outcome, and the patients of all four cells.
+    private const int DecisionLength = 6;
+
+    // A paper gives an AUROC with two decimals.
+    private const double VisibleError = 0.005;
+
+    /// <summary>The risks at which the test gives the net benefit.</summary>
+    public double[] Decisions { get; init; } = [];
+
+    internal override int HistogramLength => 2 * Bins;
+
+    /// <summary>Where the logits of the predictions lie. The default suits a calibrated model.</summary>
+    public Spread Logits { get; init; } = new(share is > 0 and < 1 ? Logit(share) : 0, 1);
+
+    private double Scale => Math.Max(Logits.Deviation, 1e-6);
+
+    internal override Tally CreateTally() =>
+        Tally.Create(DecisionLength * Decisions.Length, RatioSums.Length * (Calibration + 2 * MostGroups));
+
+    internal override void CountScores(Predictions rows, double[] histogram)
+    {
+        var bins = ListBins(rows);
+        for (var row = 0; row < bins.Length; row++)
+            histogram[(int)rows.Truth.Labels[row] * Bins + bins[row]]++;
+    }
+
+    internal override void Measure(Predictions rows, double[] histogram, Tally tally)
+    {
+        var risks = rows.Answers.ToArray();
+        var bins = ListBins(rows);
+        RiskRatios.Measure(rows, [new Ranks(histogram)], (row, _) => bins[row], tally, threshold);
+        RatioSums.AddMean(tally, Risk, rows, row => risks[row]);
+        RatioSums.AddMean(tally, Brier, rows, row => Math.Pow(rows.Truth.Labels[row] - risks[row], 2));
+        MeasureBinning(rows, bins, tally);
+        foreach (var (k, limit) in Decisions.Index())
+            CountDecision(rows, limit).CopyTo(tally.Counts, DecisionLength * k);
+        foreach (var (k, limit) in ListThresholds(histogram).Index())
+            RiskRatios.MeasureDecision(rows, output: 0, limit, tally, Thresholds + 2 * k);
+        double[] counts = [.. histogram[..Bins].Select((negatives, bin) => negatives + histogram[Bins + bin])];
+        MeasureCalibration(rows, bins, counts, tally, Calibration);
+    }
+
+    internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
+    {
+        if (RiskRatios.CountSmallerGroup(tally, Thresholds) < result.MinimumCount)
+            return result;
+        var ranks = new Ranks(histogram);
+        var found = RatioSums.Read(tally, Thresholds);
+        var accuracy = RiskRatios.ReadAccuracy(tally);
+        var rows = accuracy.Denominator;
+        var metrics = RiskRatios.ReadYesOrNo(tally, ranks, Thresholds) with
+        {
+            AurocError = RiskRatios.ReadAurocError(tally),
+            Brier = RatioSums.Read(tally, Brier).Value,
+            PredictedRisk = RatioSums.Read(tally, Risk).Value,
+            ObservedRisk = found.Denominator / rows,
+        };
+        var binning = RatioSums.Read(tally, Binning).Value;
+        if (Math.Abs(binning) > VisibleError)
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
+                + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
+        var fewestRows = result.MinimumCount * rows / accuracy.Patients;
+        // The first to ask gets its cuts. The ROC curve has the most, so it asks last.
+        var cuts = new RankCuts(rows, fewestRows);
+        var thresholds = TabulateThresholds(histogram, tally, cuts);
+        var calibration = NameCalibration(TraceCalibration(tally, rows, result.MinimumCount, cuts));
+        var benefit = TraceNetBenefit(tally, found.Denominator, rows, cuts, new SmallCounts(result.MinimumCount));
+        return result.WithMetrics(metrics)
+            .Add(thresholds).Add(NameRoc(TraceRoc(histogram, ranks, cuts))).Add(calibration).Add(benefit)
+            .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
+                + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
+    }
+
+    // Among its own patients, a hospital knows how much the bins change the AUROC. The ratio weighs it by its rows.
+    private static void MeasureBinning(Predictions rows, int[] bins, Tally tally)
+    {
+        var labels = rows.Truth.Labels.ToArray();
+        var pairs = labels.Sum() * (labels.Length - labels.Sum());
+        if (pairs == 0)
+            return;
+        var exact = Ranks.ComputeAuroc(rows.Answers.Span, labels);
+        var binned = Ranks.ComputeAuroc(Array.ConvertAll(bins, bin => (double)bin), labels);
+        tally.Reals[Binning * RatioSums.Length] = (exact - binned) * labels.Length;
+        tally.Reals[Binning * RatioSums.Length + 1] = labels.Length;
+    }
+
+    // The cells are: a case above the limit, another row above it, a case below it, another row below it.
+    private static double[] CountDecision(Predictions rows, double limit)
+    {
+        var cells = new List<int>[] { [], [], [], [] };
+        for (var row = 0; row < rows.Truth.Rows; row++)
+        {
+            var cell = (rows.Answers.Span[row] >= limit ? 0 : 2) + (rows.Truth.Labels[row] == 1 ? 0 : 1);
+            cells[cell].Add(rows.Patients.IsEmpty ? row : rows.Patients.Span[row]);
+        }
+        return [cells[0].Count, cells[1].Count, .. cells.Select(patients => patients.Distinct().Count())];
+    }
+
+    // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
+    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, RankCuts cuts, SmallCounts small)
+    {
+        var points = new List<double[]>();
+        foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(DecisionLength)))
+        {
+            var harm = risk / (1 - risk);
+            var isHidden = above[2..].Any(small.IsSmall) || !cuts.TryAdd(above[0] + above[1]);
+            var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
+            points.Add([risk, benefit, (cases - harm * (rows - cases)) / rows]);
+        }
+        return new ResultCurve("net-benefit", ["threshold", "netBenefit", "treatAll"], [.. points]);
+    }
+
+    private int[] ListBins(Predictions rows) =>
+        Array.ConvertAll(rows.Answers.ToArray(), risk => FindBin((Logit(risk) - Logits.Mean) / Scale));
+
+    private double[] ListThresholds(double[] histogram)
+    {
+        var wanted = specificity * histogram[..Bins].Sum();
+        var bin = 0;
+        for (var cleared = 0.0; bin < Bins && cleared < wanted; bin++)
+            cleared += histogram[bin];
+        var place = 2.0 * bin / Bins - 1;
+        var edge = 1 / (1 + Math.Exp(-Logits.Mean - Scale * place / (1 - Math.Abs(place))));
+        return [threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
+    }
+
+    private ResultTable TabulateThresholds(double[] histogram, Tally tally, RankCuts cuts)
+    {
+        string[] reasons =
+            ["the choice of this report", "more likely than not", $"clears {100 * specificity:0.#} % of the others"];
+        var rows = ListThresholds(histogram).Select((limit, k) =>
+        {
+            var found = RatioSums.Read(tally, Thresholds + 2 * k);
+            var cleared = RatioSums.Read(tally, Thresholds + 2 * k + 1);
+            var right = found.Value * found.Denominator;
+            var wrong = (1 - cleared.Value) * cleared.Denominator;
+            if (!cuts.TryAdd(right + wrong))
+                return new ResultRow([reasons[k]], [limit, double.NaN, double.NaN, double.NaN]);
+            return new ResultRow([reasons[k]], [limit, found.Value, cleared.Value, right / (right + wrong)]);
+        });
+        return new ResultTable("thresholds",
+            ["choice", "threshold", "sensitivity", "specificity", "positivePredictiveValue"],
+            [.. rows.DistinctBy(row => row.Values[0])]);
+    }
+
+    private static IEnumerable<double[]> TraceCalibration(Tally tally, double rows, int minimum, RankCuts cuts)
+    {
+        var sizes = Enumerable.Range(0, MostGroups)
+            .Select(group => RatioSums.Read(tally, Calibration + 2 * group + 1).Denominator).ToArray();
+        return ReadCalibration(tally, Calibration, minimum, one => one.BoundShare(),
+            group => cuts.TryAdd(rows - sizes[..group].Sum(), rows - sizes[..(group + 1)].Sum()));
+    }
+
+    private static IEnumerable<double[]> TraceRoc(double[] histogram, Ranks ranks, RankCuts cuts)
+    {
+        var all = ranks.Positives + ranks.Negatives;
+        var step = Math.Max(1, Math.Floor(all / MostPoints));
+        double found = 0, alarms = 0, drawn = 0;
+        yield return [0, 0];
+        for (var bin = Bins - 1; bin > 0; bin--)
+        {
+            alarms += histogram[bin];
+            found += histogram[Bins + bin];
+            var passed = found + alarms;
+            if (passed - drawn < step || all - passed < step || !cuts.TryAdd(passed))
+                continue;
+            drawn = passed;
+            yield return [alarms / ranks.Negatives, found / ranks.Positives];
+        }
+        yield return [1, 1];
+    }
+}

@@ -1,0 +1,38 @@
+using System.Text.Json;
+using FedActors.Analyses.Models;
+using FedActors.Core.Results;
+using FedActors.Protocol.Messages;
+
+namespace FedActors.Analyses.Scoring;
+
+/// <summary>Where results and the records of rounds hold the figures of a test.</summary>
+public static class TestResults
+{
+    extension(JobResult result)
+    {
+        /// <summary>How the final model did in the hospitals' test; null if they made none.</summary>
+        public TestedMetrics? Metrics => result.Find<TestedMetrics>("metrics", MetricsJson.Compact);
+
+        /// <summary>Who the metrics come from.</summary>
+        public TestedPatients? Evaluation => result.Find<TestedPatients>("evaluation");
+
+        public JobResult WithMetrics(TestedMetrics metrics) => result.With("metrics", metrics, MetricsJson.Compact);
+
+        public JobResult WithEvaluation(TestedPatients patients) => result.With("evaluation", patients);
+    }
+
+    extension(RoundRecord round)
+    {
+        /// <summary>The hospitals' own test of the model that the round started from; null if they made none.
+        /// </summary>
+        public Metrics? ByHospitals => round.FindFigure(RoundFigure.ByHospitals) is { } figure
+            ? JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact)
+            : null;
+    }
+
+    /// <summary>The hospitals' own test, for the record of a round.</summary>
+    /// <param name="shown">The metric that the job has chosen.</param>
+    public static RoundFigure ToFigure(this Metrics metrics, Metric shown) => new(
+        RoundFigure.ByHospitals, MetricInfo.Of(shown).Name, metrics.Of(shown),
+        JsonSerializer.Serialize(metrics, MetricsJson.Compact));
+}

@@ -1,0 +1,17 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Survival;
+
+/// <summary>The analysis <c>survival</c>. See Survival.md.</summary>
+public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
+{
+    public const string Key = "survival";
+
+    public override string Name => Key;
+
+    public override string Summary => "Compares the survival of groups: curves, and the log-rank test.";
+
+    protected override IAnalysis Create(SurvivalSettings settings, JobContext job) =>
+        new Sequence(new SurvivalJob(settings, job).ListParts());
+}

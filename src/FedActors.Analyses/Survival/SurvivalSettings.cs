@@ -1,0 +1,15 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Analyses.Survival;
+
+/// <summary>The keys of <c>analysis = survival</c>. docs/analyses.md explains them.</summary>
+public sealed record SurvivalSettings(
+    [Setting("The outcome and the groups, as R writes them. Required. ~ 1 gives one curve.",
+        Example = "\"Surv(days, died) ~ arm\"")]
+    string Formula)
+{
+    [Setting("The times of the curves, the smallest first. They are multiples of the column's step. Left out: the job "
+        + "gives only the log-rank test.", Example = "[30, 90, 180]")]
+    public ImmutableArray<double> Times { get; init; } = [];
+}

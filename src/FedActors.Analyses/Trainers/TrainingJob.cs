@@ -1,0 +1,189 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Analyses.Trainers;
+
+/// <summary>
+/// A job's model with its training and its evaluation. Each node derives it from the job's settings, and it never
+/// travels. Sums can decide its inputs and count its patients.
+/// </summary>
+/// <param name="Job">With the clip that the analysis has derived.</param>
+public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan Training, EvaluationPlan Evaluation)
+    : IJobModel
+{
+    // All hospitals of a process ask for these values in every round. A field would survive a copy by 'with'.
+    private static readonly ConditionalWeakTable<TrainingJob, StepNoise> Noises = [];
+    private static readonly ConditionalWeakTable<TrainingJob, string> Descriptions = [];
+    private static readonly ConditionalWeakTable<JobContext, CompiledJob> Compiled = [];
+
+    /// <summary>The training rows at all hospitals together; 0 until a sum has counted them. With noise, this is the
+    /// public number of patients.</summary>
+    public long Patients { get; init; } = Job.Patients;
+
+    /// <summary>The number of training patients, if some have several rows; else 0.</summary>
+    public long DistinctPatients { get; init; }
+
+    /// <summary>The number that the hospitals compare with their policies.</summary>
+    public long Persons => DistinctPatients > 0 ? DistinctPatients : Patients;
+
+    public PrivacyPlan Privacy => Job.Privacy;
+
+    public SecureAggregationPlan SecureAggregation => Job.Settings.SecureAggregation;
+
+    public bool HasNoise => Job.HasNoise;
+
+    /// <summary>The noise of the rounds of training; null if the job has none.</summary>
+    public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
+
+    /// <summary>Identifies the job, whatever its sums have decided.</summary>
+    public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
+
+    /// <summary>Whether the job tests a finished model, and does not train it.</summary>
+    public bool OnlyTests => Training.Algorithm == Algorithm.Sum;
+
+    /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
+    public bool IsExactFit => Training.Algorithm == Algorithm.Newton;
+
+    /// <summary>Whether the job trains by gradient steps, or by a program, and adds no noise. A few such steps can
+    /// carry every row, whatever the model's size and settings are.</summary>
+    public bool TrainsWithoutNoise => !HasNoise && !OnlyTests && !IsExactFit;
+
+    /// <summary>Whether hospitals evaluate models during the training. With noise they do not, because the counts
+    /// would have none.</summary>
+    public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise;
+
+    /// <summary>The last round of training. A job that keeps the best model needs one more round, in which hospitals
+    /// evaluate the last model.</summary>
+    public int LastRound =>
+        Evaluation.Keep == KeptModel.Best && HospitalsEvaluate ? Training.Rounds + 1 : Training.Rounds;
+
+    /// <summary>The metric that the job names, or else its first one. <see cref="Metric.Auto"/> if it has none.
+    /// </summary>
+    public Metric Metric
+    {
+        get
+        {
+            var metrics = ListMetrics();
+            var named = metrics.FirstOrDefault(metric => metric.Name == Evaluation.Metric);
+            return named ?? metrics.FirstOrDefault(Metric.Auto);
+        }
+    }
+
+    /// <summary>The columns that the job reads.</summary>
+    public JobInputs Inputs => new(Job, Model.Preparation, Model.IsProgram ? InputUse.Program : InputUse.Model)
+    {
+        SelectsByTest = Evaluation.Selects,
+    };
+
+    /// <inheritdoc/>
+    public bool IsDecided => Model.IsDecided;
+
+    /// <inheritdoc/>
+    public long Bytes => (long)Model.Layout.Length * Model.Element.Size();
+
+    /// <inheritdoc/>
+    public int Rounds => Training.Rounds;
+
+    /// <inheritdoc/>
+    public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0 && !Model.IsProgram;
+
+    /// <inheritdoc/>
+    public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
+
+    /// <summary>Whether hospitals evaluate the model that this round starts from. They evaluate the initial model, the
+    /// model of every <see cref="EvaluationPlan.Every"/>th round, and a last model that could be the best.</summary>
+    public bool HospitalsEvaluateIn(int round) =>
+        HospitalsEvaluate && ((round - 1) % Evaluation.Every == 0 || round == Training.Rounds + 1);
+
+    /// <summary>The metrics that the job declares, then those of its target.</summary>
+    public ImmutableArray<Metric> ListMetrics() =>
+        [.. Evaluation.Metrics.Concat(Metric.ListFor(Model.Outcome)).DistinctBy(metric => metric.Name)];
+
+    /// <summary>The job with these decided inputs, and with a learning rate that suits them.</summary>
+    public TrainingJob With(Preparation preparation)
+    {
+        var model = Model.With(preparation);
+        return this with { Model = model, Training = Training.For(model) };
+    }
+
+    /// <summary>The job with the inputs that its sums have decided.</summary>
+    /// <param name="description">The <see cref="Description"/> of the decided job.</param>
+    /// <exception cref="JsonException">The description is damaged.</exception>
+    public TrainingJob Decide(string description) => With(ModelJson.Parse(description).Preparation);
+
+    /// <summary>A step in which the hospitals answer a question about this model.</summary>
+    public SumStep Ask(string name, IQuestion question) => new(name, Job, question) { Patients = Persons };
+
+    /// <summary>What officers must know of the model and its training.</summary>
+    public Disclosure Disclose(int mostRounds) => new(mostRounds)
+    {
+        Method = OnlyTests ? null : EnumText.Of(Training.Algorithm),
+        Work = OnlyTests ? [] : [DescribeWork()],
+        Noise = Noise is { } noise ? [noise] : [],
+        CanHoldRows = TrainsWithoutNoise,
+        RunsProgram = Model.IsProgram,
+        HeldOut = Evaluation.HeldOut,
+    };
+
+    /// <summary>Everything that a prediction needs except the weights, with the keys of <c>model.json</c>.</summary>
+    public JsonObject Describe()
+    {
+        var description = ModelJson.Describe(Model);
+        if (Model.Outcome == OutcomeKind.Binary && Evaluation.Threshold is { } threshold)
+            description["threshold"] = threshold;
+        if (Evaluation.Horizon is { } horizon)
+            description["wantedHorizon"] = horizon;
+        return description;
+    }
+
+    /// <inheritdoc/>
+    public Digest Identify(Digest parameters) => ModelHash.Of(Model, parameters);
+
+    /// <inheritdoc/>
+    public GlobalModel ReadParameters(GlobalModel stored)
+    {
+        var whole = stored.As(Model.Layout);
+        if (whole.StateLength == 0)
+            return whole;
+        return GlobalModel.FromBytes(whole.ParameterBytes().Span, whole.Length, whole.Element);
+    }
+
+    /// <inheritdoc/>
+    public bool CanStartFrom(IJobModel earlier) => earlier is TrainingJob job && job.Model.HasWeightsOf(Model);
+
+    // Does not print all properties, because the layout of an untrusted job can be too large.
+    public override string ToString() => $"{Job}";
+
+    private string DescribeWork()
+    {
+        if (Model.IsProgram)
+            return $"trains a model with your own program '{Model.Trainer}'";
+        var target = string.Join(", ", Model.Preparation.Target.Columns);
+        return $"fits a model ({EnumText.Of(Model.Kind)}) that predicts {target}";
+    }
+
+    private StepNoise PlanNoise()
+    {
+        var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;
+        return new StepNoise(Privacy, Math.Max(1, Model.Layout.Length), SecureAggregation.WeightCap)
+        {
+            Share = 1 - Privacy.EvaluationShare,
+            Rounds = Training.Rounds,
+            // Mode hospital releases the whole update at once.
+            SumsPerRound = Privacy.Mode == PrivacyMode.Hospital ? 1 : Training.LocalSteps,
+            RingBits = Privacy.IsDistributed ? sharedBits : null,
+        };
+    }
+}

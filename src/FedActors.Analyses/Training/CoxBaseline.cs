@@ -1,0 +1,34 @@
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Survival;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>One sum after the fit of a Cox model gives its <see cref="Baseline"/>, which predicts risks.</summary>
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class CoxBaseline(Func<State, TrainingJob> jobIn) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums = ["counts of events and sums of times at risk, in intervals of time"],
+    };
+
+    public Step? NextStep(State state) =>
+        state.Sums > 0 ? null : jobIn(state).Ask("baseline", new Questionnaire([Ask(state)]));
+
+    public State Fold(State state, OpenSum sum) =>
+        state.With(Ask(state).Read(sum.Totals.AsSpan(), jobIn(state).Job.MinimumCount));
+
+    public JobResult Finish(State state, JobResult result) =>
+        result.AddToModel("baseline", state.Find<Baseline>()!.ToJson());
+
+    private BaselineQuestion Ask(State state)
+    {
+        var job = jobIn(state);
+        var weights = state.Weights.As(job.Model.Layout).Parameters;
+        return new BaselineQuestion(job.Model.Preparation, [.. weights]) { Wanted = job.Evaluation.Horizon };
+    }
+}

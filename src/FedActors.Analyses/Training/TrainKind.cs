@@ -1,0 +1,91 @@
+using FedActors.Analyses.Checks;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>The analysis <c>train</c>: count, check, prepare, train, test.</summary>
+public sealed class TrainKind : AnalysisKind<TrainSettings>
+{
+    public const string Key = JobSettings.DefaultAnalysis;
+
+    public override string Name => Key;
+
+    public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
+
+    protected override bool AllowsNoise => true;
+
+    /// <inheritdoc cref="TrainingBinder.Bind"/>
+    public static TrainingJob Bind(JobContext job) => Bind(new TrainKind().ReadSettings(job), job);
+
+    /// <inheritdoc cref="TrainingBinder.Bind"/>
+    public static TrainingJob Bind(TrainSettings settings, JobContext job) => TrainingBinder.Bind(settings, job);
+
+    /// <summary>Checks a job that has no dictionary yet. The result has the job's model and its noise, and must not
+    /// run.</summary>
+    /// <inheritdoc cref="TrainingBinder.Outline" path="/exception"/>
+    public static IAnalysis Outline(JobContext job)
+    {
+        var outline = TrainingBinder.Outline(new TrainKind().ReadSettings(job), job);
+        return new Sequence(TrainingRounds.Alone(outline), new EvaluateWithNoise(outline));
+    }
+
+    protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
+        new Sequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
+
+    private static IEnumerable<IAnalysis> ListParts(TrainingJob job, int patientsPerCoefficient)
+    {
+        var groups = new CountGroups(job.Inputs);
+        yield return groups;
+        if (!job.HasNoise)
+            yield return new CheckHospitals(job.Job, groups.Cohort);
+
+        var inputs = new PrepareInputs(job);
+        yield return inputs;
+        // With its inputs and its target, the model of the result can be applied.
+        yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.JobIn(state)));
+        if (job.IsExactFit)
+            yield return new CountCoefficients(patientsPerCoefficient, state => inputs.JobIn(state).Model);
+        else
+            yield return new TrainingRounds(job, inputs.JobIn);
+        if (job.TrainsWithoutNoise)
+            yield return new Publication(new Disclosure(0), (_, result) => WarnOfRows(result));
+        if (ModelTraits.Of(job.Model.Kind).HasHessian)
+            yield return new TrainedRegression(job, inputs.JobIn);
+
+        // Exact sums would reveal more than the epsilon of a job with noise says.
+        if (job.HasNoise)
+            yield return new EvaluateWithNoise(job);
+        else
+            yield return new Sequence(ListExactTests(job, inputs.JobIn));
+    }
+
+    private static IEnumerable<IAnalysis> ListExactTests(TrainingJob job, Func<State, TrainingJob> jobIn)
+    {
+        if (job.Model.Kind == ModelKind.Cox)
+            yield return new CoxBaseline(jobIn);
+        yield return new TabulatePatients(job, jobIn);
+
+        var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
+        // For a job with neither, EvaluateModel says why nothing was tested.
+        if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
+            yield return new EvaluateModel(jobIn);
+        if (hasOwnMetrics)
+            yield return new EvaluateOwnMetrics(jobIn);
+    }
+
+    // This warning comes before all others.
+    private static JobResult WarnOfRows(JobResult result)
+    {
+        var warning = new JobResult.Warning(AnalysisFaults.ModelHoldsRows.Code(), $"{Disclosure.RowsWarning} It was "
+            + "trained by gradient steps without noise. Give it only to people who may see the patients' data.");
+        return result with { Warnings = result.Warnings.Insert(0, warning) };
+    }
+}

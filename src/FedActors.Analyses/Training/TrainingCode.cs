@@ -1,0 +1,94 @@
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>Chooses the code of a training's updates. The hub and all hospitals get the same result.</summary>
+public static class TrainingCode
+{
+    // Rounding then changes a hospital's update by at most 2^-23: one step of a weight near 1 in binary32.
+    private const double LeastStepsPerUnit = 1 << 22;
+
+    // With a coarser scale, rounding would be visible in the result.
+    private const int LeastScaleBits = 4;
+
+    /// <param name="round">The round of training, from 1.</param>
+    /// <param name="hospitals">Those invited to the round.</param>
+    /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
+    public static FixedPointCode Choose(TrainingJob job, int round, int hospitals)
+    {
+        // Shared noise uses the grid of the code, and sums are in units of the clip.
+        if (job.Privacy.IsDistributed)
+            return job.Noise!.ChooseCode(hospitals);
+
+        var rules = job.SecureAggregation;
+        var layout = job.Model.Layout;
+        var ringBits = ChooseRingBits(job, hospitals);
+        var counts = job.HospitalsEvaluateIn(round) ? FederatedEvaluation.Counts(job) : 0;
+        var usualWeight = ringBits == 32 ? FindUsualWeight(job, hospitals) : null;
+        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, layout.Length, counts,
+            RingSpec.MostFractionBits, usualWeight);
+        return job.HasNoise ? code : code with { Statistics = layout.Statistics, Tensors = layout.Tensors.Length };
+    }
+
+    /// <summary>The bits of the ring. If a program's job leaves them open, its ring has 32 bits if these are fine
+    /// enough for an update of 1e-6.</summary>
+    /// <param name="hospitals">Those invited to a round.</param>
+    public static int ChooseRingBits(TrainingJob job, int hospitals)
+    {
+        var rules = job.SecureAggregation;
+        if (rules.RingBits != 0)
+            return rules.RingBits;
+        if (!job.Model.IsProgram || job.Privacy.IsDistributed)
+            return 32;
+        if (FindUsualWeight(job, hospitals) is not { } weight)
+            return 64;
+
+        var scaleBits = FixedPointCode.ChooseScaleBits(32, hospitals, weight, rules.Range);
+        // The scale suits the rows, but a program may weigh its update by its fewer patients.
+        var patientsPerRow = (double)job.Persons / job.Patients;
+        return Math.ScaleB(weight * patientsPerRow, scaleBits) >= LeastStepsPerUnit ? 32 : 64;
+    }
+
+    /// <summary>Why the ring is too small for so many hospitals; null if it is not.</summary>
+    public static Fault? CheckRoom(TrainingJob job, int hospitals)
+    {
+        var rules = job.SecureAggregation;
+        var noRoom = $"A ring of {ChooseRingBits(job, hospitals)} bits has no room for";
+        if (TryChoose(job, hospitals) is not { ScaleBits: >= LeastScaleBits } code)
+            return SettingFault.Describe(InputFaults.NotAllowedTogether, "secure-aggregation.ring-bits",
+                $"{noRoom} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}.",
+                "Set ring-bits = 64, or a smaller range or weight-cap.");
+        if (job.HospitalsEvaluate && FederatedEvaluation.FractionBits(job, code) < 0)
+            return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.by-hospitals",
+                $"{noRoom} the evaluation counts of {hospitals} hospitals.",
+                "Set secure-aggregation.ring-bits = 64, a smaller weight-cap, or evaluation.by-hospitals = off.");
+        return null;
+    }
+
+    private static FixedPointCode? TryChoose(TrainingJob job, int hospitals)
+    {
+        try
+        {
+            return Choose(job, round: 1, hospitals);
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    // The weight of an average hospital, for the small steps of programs. Null if the job does not tell, and for the
+    // models of tables: their steps are long, so they keep the whole range at any weight.
+    private static int? FindUsualWeight(TrainingJob job, int hospitals)
+    {
+        if (!job.Model.IsProgram)
+            return null;
+        var average = Math.Ceiling(job.Patients * job.Job.Cohort.Fraction / hospitals);
+        return average > 0 ? (int)Math.Min(average, job.SecureAggregation.WeightCap) : null;
+    }
+}

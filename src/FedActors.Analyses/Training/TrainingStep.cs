@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Faults;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Analyses.Training;
+
+/// <summary>Each hospital trains the round's model on its patients, and sends the change of the weights.</summary>
+public sealed record TrainingStep : Step
+{
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="round">The round of training, from 1.</param>
+    /// <param name="weights">As the job's state holds them.</param>
+    public TrainingStep(TrainingJob job, int round, GlobalModel weights) : base("train")
+    {
+        Job = job;
+        Weights = weights.As(job.Model.Layout);
+        Iteration = round;
+        Model = job;
+        Noise = job.Noise;
+        Patients = job.Persons;
+        WeightCap = job.SecureAggregation.WeightCap;
+        FullWeight = job.Patients;
+    }
+
+    public TrainingJob Job { get; }
+
+    /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
+    public GlobalModel Weights { get; }
+
+    public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, Iteration, hospitals);
+
+    public override Fault? FindFault()
+    {
+        // The penalty of a step divides by this number.
+        if (Job.Patients == 0 && !Job.Model.IsProgram)
+            return new Fault(JobFaults.JobNotForFederation, "The job has no number of patients.", "job.patients",
+                "Give job.patients, or let each hospital's policy give nominal-patients.");
+        if (!Weights.IsBounded)
+            return new Fault(TrainingFaults.ModelOutOfBounds,
+                $"The offered model has weights beyond {ModelBound.Weight:0}, or weights that are not finite.", "",
+                "Check the weights that the job starts from.");
+        return null;
+    }
+
+    public override ValueTask<Readiness> PrepareAsync(IJobData data)
+    {
+        var trainer = ((ITrainingData)data).Trainer;
+        var clipsPatients = Job.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed;
+        if (!clipsPatients || trainer is IClipsPatients)
+            return trainer.PrepareAsync(Job, default);
+
+        var misfit = new Fault(TrainingFaults.PrivacyNotTrained,
+            "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",
+            "job.privacy.mode", "Set mode = hospital, or choose a trainer that clips patients.");
+        return new(new Readiness(misfit, 0));
+    }
+
+    public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop) =>
+        new HospitalRound(this, input).MakeUpdateAsync(encoded, stop);
+
+    public override ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) =>
+        Job.Model.Layout.NameTensors(sum.TensorsBeyond);
+}

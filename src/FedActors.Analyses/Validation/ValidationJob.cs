@@ -1,0 +1,119 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Checks;
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Analyses.Validation;
+
+/// <summary>The analysis <c>validate</c>: tests a score or a finished model on all selected patients. See
+/// Validation.md.</summary>
+internal sealed class ValidationJob
+{
+    private const int MostDecisions = 100;
+
+    private readonly JobContext _job;
+    private readonly TestSettings _test;
+    private readonly IValidated _validated;
+    private readonly Selection _selection = new();
+    private readonly double[] _decisions;
+
+    /// <exception cref="FaultException">The job's settings have a fault.</exception>
+    public ValidationJob(ValidateSettings settings, JobContext job)
+    {
+        if (job.Terms.StartFrom is not null)
+            throw SettingFault.Forbid("start-from", "a validation trains no model");
+
+        _job = job;
+        _test = settings.Evaluation;
+        _validated = settings.Model.Description is null
+            ? new ValidatedScore(settings, job)
+            : new ValidatedModel(settings, job);
+        _validated.AddTo(_selection);
+        if (settings.Thresholds is not null && _validated.Outcome != OutcomeKind.Binary)
+            throw SettingFault.Forbid("thresholds", "the target is not yes or no");
+        _decisions = ReadDecisions(settings.Thresholds);
+    }
+
+    private TargetPlan Target => _validated.Finished?.Model.Preparation.Target ?? new TargetPlan();
+
+    public IEnumerable<IAnalysis> ListParts()
+    {
+        var finished = _validated.Finished;
+        var cohort = new CountCohort(_job, _selection, finished is null ? null : _validated.Limits.Columns);
+        yield return cohort;
+        yield return new CheckHospitals(_job, cohort);
+        yield return _validated;
+        if (_validated.Outcome != OutcomeKind.Nothing)
+        {
+            yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
+            yield return new TestPredictions(_job, CreateModel, "Its predictions are not finite, or a program failed.");
+        }
+
+        if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
+            yield return new Sequence(new Calibration(_job, cohort, _validated.Outcome, Target, CreateModel).ListParts());
+        if (finished is { Evaluation.Metrics.IsEmpty: false })
+            yield return new EvaluateOwnMetrics(_ => finished);
+    }
+
+    private TestedModel CreateModel(State state)
+    {
+        var test = CreateTest(state.Find<OutcomeRanges>()!);
+        return new TestedModel(_validated.CreatePredictor(state, _selection), test) { Target = Target.Name };
+    }
+
+    private ModelTest CreateTest(OutcomeRanges ranges)
+    {
+        var threshold = _test.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean);
+        if (_validated.Outcome == OutcomeKind.Binary)
+            return new BinaryTest(ranges.Outcome.Mean, threshold, _test.Specificity)
+            {
+                Decisions = _decisions,
+                Logits = ranges.Logits,
+            };
+        if (_validated.Finished is { } finished)
+            return ModelTest.Create(finished, ranges.Outcome, threshold);
+        return new NumberTest(ranges.Outcome, Target);
+    }
+
+    private static double[] ReadDecisions(ImmutableArray<double>? thresholds)
+    {
+        if (thresholds is not { } given)
+            return [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
+
+        double[] risks = [.. given.Distinct().Order()];
+        // A finer threshold could aim at one patient's risk.
+        var areRoundRisks = Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk);
+        if (risks.Length > MostDecisions || !areRoundRisks)
+            throw SettingFault.Refuse(
+                InputFaults.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
+                $"List up to {MostDecisions} numbers between 0 and 1, with up to three decimals.");
+        return risks;
+    }
+}
+
+/// <summary>What a validation tests. As a part of the job it asks nothing, and says in the result what was tested.
+/// </summary>
+internal interface IValidated : IAnalysis
+{
+    OutcomeKind Outcome { get; }
+
+    /// <summary>Null if the prediction is an expression.</summary>
+    TrainingJob? Finished { get; }
+
+    /// <summary>Adds the values that it needs, and the groups of its outcome.</summary>
+    void AddTo(Selection selection);
+
+    Predictor CreatePredictor(State state, Selection selection);
+
+    Step? IAnalysis.NextStep(State state) => null;
+
+    State IAnalysis.Fold(State state, OpenSum sum) => state;
+}

@@ -1,0 +1,59 @@
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Core.Dictionaries;
+
+/// <summary>The rules for one entry of a dictionary.</summary>
+public static class DeclarationRules
+{
+    /// <summary>The limit for both ends of a range, and for a step. No step is smaller than its inverse.</summary>
+    public const double Largest = 1e18;
+
+    /// <summary>The place of a fault is the column and its key.</summary>
+    public static IEnumerable<Fault> FindFaults(DeclaredColumn column)
+    {
+        var faults = column.Type switch
+        {
+            ColumnType.Number => CheckNumber(column),
+            ColumnType.Category => CheckCategory(column),
+            ColumnType.Boolean or ColumnType.File => [],
+            _ => [new Fault(InputFaults.UnknownName, "The column has no known type.", "type", "See docs/data.md.")],
+        };
+        return faults.Concat(CheckOtherKeys(column)).Select(fault => fault with { Where = $"{column.Name}.{fault.Where}" });
+    }
+
+    private static IEnumerable<Fault> CheckNumber(DeclaredColumn column)
+    {
+        const string Fix = "Correct the range.";
+        if (column.Minimum is < -Largest or > Largest)
+            yield return new Fault(InputFaults.ValueOutOfRange, "minimum is out of range.", "minimum", Fix);
+        if (column.Maximum is < -Largest or > Largest)
+            yield return new Fault(InputFaults.ValueOutOfRange, "maximum is out of range.", "maximum", Fix);
+        if (column.Minimum >= column.Maximum)
+            yield return new Fault(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", Fix);
+        if (column.Step is < 1 / Largest or > Largest)
+            yield return new Fault(InputFaults.ValueOutOfRange, "step is out of range.", "step", "Give a step above 0.");
+    }
+
+    private static IEnumerable<Fault> CheckCategory(DeclaredColumn column)
+    {
+        if (column.Values.IsEmpty)
+            yield return new Fault(
+                InputFaults.MissingKey, "A category needs its values.", "values", "Write values = [F, M].");
+        if (column.Values.Except(column.Missing).Count() < column.Values.Length)
+            yield return new Fault(InputFaults.DuplicateName, "A value appears twice in values and missing.", "values",
+                "Name each value once.");
+    }
+
+    private static IEnumerable<Fault> CheckOtherKeys(DeclaredColumn column)
+    {
+        if (column.Type != ColumnType.Category && !column.Values.IsEmpty)
+            yield return new Fault(
+                InputFaults.NotAllowedTogether, "Only a category has values.", "values", "Remove the key.");
+
+        var hasKeysOfNumber = column is not { Unit: "", Minimum: null, Maximum: null, Step: null };
+        if (column.Type != ColumnType.Number && hasKeysOfNumber)
+            yield return new Fault(InputFaults.NotAllowedTogether, "Only a number has a unit, a range or a step.", "type",
+                "Remove these keys, or declare a number.");
+    }
+}

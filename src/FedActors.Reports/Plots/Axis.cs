@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace FedActors.Reports.Plots;
+
+/// <summary>An axis of a plot.</summary>
+/// <param name="Name">Its name and unit, for readers.</param>
+/// <param name="Ticks">Places with a label, within the ends.</param>
+/// <param name="IsLog">Whether equal distances are equal ratios. Both ends are then above 0.</param>
+public sealed record Axis(
+    string Name, double From, double To, ImmutableArray<(double At, string Text)> Ticks, bool IsLog = false)
+{
+    /// <summary>Where a number stands: 0 at the start of the axis, 1 at its end.</summary>
+    public double PlaceOf(double value) => IsLog
+        ? Math.Log(value / From) / Math.Log(To / From)
+        : (value - From) / (To - From);
+
+    /// <summary>With ticks 1, 2 or 5 times a power of ten apart.</summary>
+    /// <param name="ticks">The least number of ticks. There can be up to three times as many.</param>
+    /// <param name="isShare">Whether 1 is shown as 100 %.</param>
+    /// <param name="wholeNumbers">Whether there is nothing between two whole numbers.</param>
+    public static Axis Between(
+        string name, double from, double to, int ticks = 4, bool isShare = false, bool wholeNumbers = false)
+    {
+        var power = Math.Pow(10, Math.Ceiling(Math.Log10(to - from)));
+        var step = ((double[])[1, 0.5, 0.2, 0.1, 0.05, 0.02, 0.01]).Select(part => part * power)
+            .First(step => Math.Floor(to / step + 1e-9) - Math.Ceiling(from / step - 1e-9) >= ticks - 1);
+        if (wholeNumbers)
+            step = Math.Max(1, step);
+        var factor = isShare ? 100 : 1;
+        var decimals = Math.Max(0, (int)-Math.Floor(Math.Log10(step * factor) + 1e-9));
+        var (first, last) = ((long)Math.Ceiling(from / step - 1e-9), (long)Math.Floor(to / step + 1e-9));
+        var (format, unit) = ($"N{decimals}", isShare ? " %" : "");
+        return new Axis(name, from, to, [.. Enumerable.Range(0, (int)(last - first + 1)).Select(i => (first + i) * step)
+            .Select(at => (at, (at * factor).ToString(format, CultureInfo.InvariantCulture) + unit))]);
+    }
+
+    /// <summary>With room for all finite values.</summary>
+    /// <param name="least">No value can be smaller.</param>
+    /// <param name="most">No value can be larger.</param>
+    public static Axis Around(
+        string name, IEnumerable<double> values, double least = double.NegativeInfinity,
+        double most = double.PositiveInfinity, int ticks = 4, bool isShare = false)
+    {
+        var finite = values.Where(double.IsFinite).DefaultIfEmpty(0).ToList();
+        var (low, high) = (finite.Min(), finite.Max());
+        var room = high > low ? 0.05 * (high - low) : 0.05 * Math.Max(Math.Abs(high), 0.1);
+        (low, high) = (Math.Max(least, low - room), Math.Min(most, high + room));
+        return Between(name, low, high > low ? high : low + room, ticks, isShare);
+    }
+
+    /// <summary>A logarithmic axis for ratios, with 1 on it. Very large intervals are cut.</summary>
+    public static Axis Ratios(string name, IEnumerable<double> values)
+    {
+        var finite = values.Where(value => value is > 0.01 and < 100).Append(0.8).Append(1.25).ToList();
+        var (low, high) = (finite.Min() / 1.05, finite.Max() * 1.05);
+        double[] ticks = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
+        var within = ticks.Where(tick => tick >= low && tick <= high).ToList();
+        // There is room for five labels.
+        var shown = within.Count <= 5 ? within : [.. within.Where(tick => tick is 0.01 or 0.1 or 1 or 10 or 100)];
+        if (within.Count == 1)
+            shown = [.. ((double[])[0.6, 0.8, 1, 1.25, 1.6]).Where(tick => tick >= low && tick <= high)];
+        return new Axis(
+            name, low, high, [.. shown.Select(tick => (tick, tick.ToString(CultureInfo.InvariantCulture)))],
+            IsLog: true);
+    }
+}

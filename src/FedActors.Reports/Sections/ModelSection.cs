@@ -1,0 +1,62 @@
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Core.Results;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Plots;
+using FedActors.Reports.Wording;
+using Microsoft.AspNetCore.Components;
+
+namespace FedActors.Reports.Sections;
+
+/// <summary>A part of the report of a model.</summary>
+public abstract class ModelSection : ComponentBase
+{
+    /// <summary>Nobody reads a longer list.</summary>
+    protected const int LongestList = 30;
+
+    [Parameter]
+    [EditorRequired]
+    public ModelView View { get; set; } = null!;
+
+    protected JobResult Result => View.Result;
+
+    /// <summary>Null for a real federation.</summary>
+    protected RunSummary? Summary => View.Simulation?.Summary;
+
+    protected CaseWords Words => field ??= CaseWords.Choose(View.Story, View.Model);
+
+    protected Preparation Preparation => field ??= View.Model.Preparation;
+
+    protected OutcomeKind Outcome => View.Model.Outcome;
+
+    /// <summary>The figures that lead the report. A simulation may have test patients that no hospital has.</summary>
+    protected TestedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;
+
+    protected bool UsesSimulation => Summary is { Federated.Failed: null, Patients.HeldOut: > 0 };
+
+    /// <summary>The metrics that the report explains, the main one first.</summary>
+    protected IReadOnlyList<Metric> Shown => field ??= (Leading ?? Summary?.Federated) is { Main: not null } figures
+        ? ComparisonColumns.MetricsOf(figures)
+        : Metric.ListFor(Outcome).Remove(Metric.PartialLogLoss);
+
+    protected Metric MainMetric => Shown.Count > 0 ? Shown[0] : Metric.Auto;
+
+    protected string MainName => MetricInfo.Of(MainMetric).Name;
+
+    protected bool HasSeveralRecords =>
+        Result.Patients?.Rows is not null || Summary?.Patients.Rows > Summary?.Patients.Total;
+
+    /// <summary>A model answers once for each record, so its tests count records.</summary>
+    protected string Tested => HasSeveralRecords && Outcome != OutcomeKind.Nothing ? "records" : Words.Case;
+
+    protected string FormatMain(double value) => ResultText.Brief(MainMetric, value);
+
+    /// <summary>An axis with room for the main metric of these models.</summary>
+    protected Axis ChooseAxis(IEnumerable<TestedMetrics> models)
+    {
+        var values = models.SelectMany(IEnumerable<double> (one) =>
+            one.FindInterval(MainMetric) is var (low, high) ? [one.Of(MainMetric), low, high] : [one.Of(MainMetric)]);
+        return Axis.Around("", values, MainMetric.Minimum, MainMetric.Maximum, ticks: 2);
+    }
+}

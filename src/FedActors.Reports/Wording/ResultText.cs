@@ -1,0 +1,128 @@
+using System.Globalization;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Reports.Wording;
+
+/// <summary>Formats numbers for the console and the report. A number that does not exist is shown as a
+/// dash.</summary>
+public static class ResultText
+{
+    public const string None = "–";
+
+    /// <summary>1 round, 2 rounds.</summary>
+    public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
+
+    /// <summary>The text with a capital first letter.</summary>
+    public static string Capital(string text) => text.Length == 0 ? text : char.ToUpperInvariant(text[0]) + text[1..];
+
+    /// <summary>A metric with the few digits of a report.</summary>
+    public static string Brief(Metric metric, double value)
+    {
+        if (MetricInfo.Of(metric).IsPercent)
+            return Percent(value);
+        return HasUnit(metric) ? Short(value) : Score(value);
+    }
+
+    /// <summary>Four decimals.</summary>
+    public static string Number(double? value) => Formatted(value, "0.0000");
+
+    /// <summary>About <paramref name="digits"/> significant digits: 0.0964, 14.1, 655, 12,345.</summary>
+    public static string Short(double value, int digits = 3)
+    {
+        if (!double.IsFinite(value))
+            return None;
+        var size = value == 0 ? 0 : (int)Math.Floor(Math.Log10(Math.Abs(value)));
+        return size < -4 || size > 9
+            ? NumberText.Of(value, digits)
+            : value.ToString("#,0." + new string('#', Math.Max(0, digits - 1 - size)), CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Three decimals. A few hundred patients do not justify more.</summary>
+    public static string Score(double? value) => Formatted(value, "0.000");
+
+    /// <summary>A fixed number of decimals, and commas between thousands.</summary>
+    /// <param name="decimals">0 to 9. Other numbers count as the nearer end.</param>
+    public static string Fixed(double value, int decimals) =>
+        value.ToString($"N{Math.Clamp(decimals, 0, 9)}", CultureInfo.InvariantCulture);
+
+    /// <summary>A ratio of odds or hazards: two decimals near 1.</summary>
+    public static string Ratio(double ratio) => ratio is >= 0.095 and < 9.995
+        ? ratio.ToString("0.00", CultureInfo.InvariantCulture)
+        : Short(ratio, ratio < 1 ? 2 : 3);
+
+    /// <summary>A p value, as journals print it.</summary>
+    public static string Chance(double p) => p < 0.001
+        ? "< 0.001"
+        : p.ToString(p < 0.0995 ? "0.000" : "0.00", CultureInfo.InvariantCulture);
+
+    /// <summary>A chosen share in percent, with all its digits.</summary>
+    public static string Choice(double share) => $"{NumberText.Of(100 * share, 12)} %";
+
+    /// <summary>Both ends of an interval: <c>0.990 to 0.998</c>. Empty if there is none.</summary>
+    public static string Between(Interval? interval, Func<double, string> text) =>
+        interval is { } ends && double.IsFinite(ends.Low) && double.IsFinite(ends.High)
+            ? $"{text(ends.Low)} to {text(ends.High)}"
+            : "";
+
+    /// <param name="share">In [0, 1].</param>
+    public static string Percent(double? share) => Percent(share ?? double.NaN);
+
+    /// <inheritdoc cref="Percent(double?)"/>
+    public static string Percent(double share) =>
+        double.IsFinite(share) ? (100 * share).ToString("0.0", CultureInfo.InvariantCulture) + " %" : None;
+
+    /// <summary>A metric with its usual number of decimals.</summary>
+    public static string Of(Metric metric, double value) =>
+        MetricInfo.Of(metric).IsPercent ? Percent(value)
+            // The target decides the size of an error.
+            : HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4)
+            : Number(value);
+
+    /// <summary>A count. A mean of counts has one decimal.</summary>
+    public static string Count(double? count) => Formatted(count, "#,0.#");
+
+    /// <summary>A privacy bound, rounded up to four significant digits, so that the printed bound also holds.</summary>
+    public static string Bound(double bound)
+    {
+        if (!double.IsFinite(bound))
+            return "unbounded";
+        return bound <= 0 ? "0" : NumberText.Above(bound, 4);
+    }
+
+    /// <summary>In units of 1,000.</summary>
+    public static string Bytes(double bytes)
+    {
+        string[] units = ["B", "kB", "MB", "GB", "TB"];
+        var unit = 0;
+        for (; bytes >= 999.5 && unit < units.Length - 1; unit++)
+            bytes /= 1000;
+        var text = bytes.ToString(unit == 0 || bytes >= 99.5 ? "0" : "0.0", CultureInfo.InvariantCulture);
+        return $"{text} {units[unit]}";
+    }
+
+    /// <summary>To a tenth of a second below ten seconds, else to the second.</summary>
+    public static string Duration(TimeSpan time)
+    {
+        if (time.TotalSeconds < 9.95)
+            return time.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture) + " s";
+        var whole = TimeSpan.FromSeconds(Math.Round(time.TotalSeconds));
+        return whole switch
+        {
+            { TotalMinutes: < 1 } => $"{whole.Seconds} s",
+            { TotalHours: < 1 } => $"{whole.Minutes} min {whole.Seconds:00} s",
+            _ => $"{(int)whole.TotalHours} h {whole.Minutes:00} min",
+        };
+    }
+
+    private static bool HasUnit(Metric metric) =>
+        metric == Metric.Rmse || metric.Maximum - metric.Minimum is < 0.1 or (> 10 and < double.PositiveInfinity);
+
+    private static string Formatted(double? value, string format) =>
+        value is { } number && double.IsFinite(number) ? number.ToString(format, CultureInfo.InvariantCulture) : None;
+
+    /// <summary>A p-value; a dash if there is none.</summary>
+    public static string PValue(double? p) => p is >= 0 and var chance ? Chance(chance) : None;
+}

@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.TestKit;
+
+/// <summary>A training as a client would compile it. Change it with <c>with</c>, or with its methods.</summary>
+/// <param name="Settings">Without those of the analysis.</param>
+public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSettings Train)
+{
+    public JobStart Start { get; init; } = JobStart.None;
+
+    /// <summary>The job as it is signed and sent.</summary>
+    public CompiledJob Compile() => new JobContext(Terms, Settings.WithOwn(Train)) { Start = Start }.Compile();
+
+    /// <param name="analyses">Null for <see cref="Plans.OnlyTraining"/>.</param>
+    public AnalysisRun Open(AnalysisFactory? analyses = null) =>
+        AnalysisRun.Open(Compile(), analyses ?? Plans.OnlyTraining);
+
+    /// <summary>The job as a node derives it.</summary>
+    public TrainingJob Bind() => TrainKind.Bind(JobContext.Read(Compile()));
+
+    public SmallJob Named(string name) => this with { Terms = Terms with { Name = name } };
+
+    public SmallJob Within(string study) => this with { Terms = Terms with { Study = study } };
+
+    public SmallJob WithPatients(long patients) => this with { Settings = Settings with { Patients = patients } };
+
+    public SmallJob With(PrivacyPlan privacy) => this with { Settings = Settings with { Privacy = privacy } };
+
+    public SmallJob WithPrivacy(Func<PrivacyPlan, PrivacyPlan> change) => With(change(Settings.Privacy));
+
+    public SmallJob WithCohort(Func<CohortRules, CohortRules> change) =>
+        this with { Terms = Terms with { Cohort = change(Terms.Cohort) } };
+
+    public SmallJob WithSums(Func<SecureAggregationPlan, SecureAggregationPlan> change) =>
+        this with { Settings = Settings with { SecureAggregation = change(Settings.SecureAggregation) } };
+
+    public SmallJob WithModel(Func<ModelSettings, ModelSettings> change) =>
+        this with { Train = Train with { Model = change(Train.Model) } };
+
+    public SmallJob WithTraining(Func<TrainingPlan, TrainingPlan> change) =>
+        this with { Train = Train with { Training = change(Train.Training) } };
+
+    public SmallJob WithEvaluation(Func<EvaluationPlan, EvaluationPlan> change) =>
+        this with { Train = Train with { Evaluation = change(Train.Evaluation) } };
+
+    /// <summary>The job with these columns, which replace those of the same names.</summary>
+    public SmallJob Declare(params DeclaredColumn[] columns)
+    {
+        var others = Settings.Dictionary.ExceptBy(columns.Select(column => column.Name), column => column.Name);
+        return this with { Settings = Settings with { Dictionary = [.. others, .. columns] } };
+    }
+
+    /// <summary>The job with another target, whose columns it also declares.</summary>
+    public SmallJob WithTarget(TargetSettings target, params DeclaredColumn[] columns) =>
+        Declare(columns) with { Train = Train with { Target = target } };
+
+    /// <param name="weights">What the hub adds when it begins the job; null for the job as it is signed.</param>
+    public SmallJob StartingFrom(string earlierJob, Digest? weights = null) =>
+        this with { Terms = Terms with { StartFrom = earlierJob }, Start = Start with { Weights = weights } };
+
+    /// <summary>The job brings weights with this SHA-256.</summary>
+    public SmallJob WithWeights(Digest weights) => this with { Terms = Terms with { Weights = weights } };
+
+    /// <summary>The job of a program of the hospitals. It reaches all declared columns.</summary>
+    /// <param name="tensors">Such as <c>weight 4</c>.</param>
+    public SmallJob ForProgram(string trainer, params ImmutableArray<string> tensors) => this with
+    {
+        Train = Train with
+        {
+            Inputs = [],
+            Model = new ModelSettings { Kind = ModelKind.External, Trainer = trainer, Tensors = tensors },
+        },
+    };
+}

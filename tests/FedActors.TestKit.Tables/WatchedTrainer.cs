@@ -1,0 +1,22 @@
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
+
+namespace FedActors.TestKit;
+
+/// <summary>Shows each task to the test before it trains. The test may throw.</summary>
+/// <param name="instead">The job that the trainer prepares for; null for the offered one.</param>
+public sealed class WatchedTrainer(ITrainer trainer, Func<TrainingTask, TrainingTask> watch, TrainingJob? instead = null)
+    : ITrainer
+{
+    public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+        trainer.PrepareAsync(instead ?? job, stop);
+
+    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>
+        trainer.TrainAsync(watch(task), update, stop);
+
+    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        trainer.PredictAsync(model, stop);
+
+    public ValueTask DisposeAsync() => trainer.DisposeAsync();
+}
