@@ -1,12 +1,14 @@
 using System.CommandLine;
 using FedActors.Cli.Consoles;
-using FedActors.Simulation;
+using FedActors.Client.JobFiles;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Cli;
 
 /// <summary>Trains a job in simulation. Tests replace <c>SimulationRun.RunAsync</c>.</summary>
 internal delegate Task<RunOutcome> Simulate(
-    SimulationOptions options, IRunObserver observer, CancellationToken cancellation);
+    JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellation);
 
 /// <summary>The commands of <c>fedactors</c>.</summary>
 internal sealed class AllCommands

@@ -1,13 +1,11 @@
 using System.CommandLine;
-using FedActors.Analyses;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Data;
-using FedActors.Data.Programs;
 using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
+using FedActors.Runtime.Monitoring;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
@@ -49,22 +47,16 @@ internal static class ConfigCommands
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(file)!;
-            var kind = ConfigFile.Check(path, ProgramFiles.DigestOf);
+            var kind = ConfigFile.Check(path);
+            // A node reads neither of these two kinds.
             if (kind == "job")
-                CheckAnalysis(JobFile.Open(path, []).ReadOrThrow());
+                JobFile.Open(path, []).Validate();
+            else if (kind == StudyFile.Key)
+                StudyFile.Read(path);
             terminal.Answer(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },
                 $"{path} is a valid {kind} file.");
         });
         return command;
-    }
-
-    // Only a dictionary says which columns a formula may use. A simulation drafts one later.
-    private static void CheckAnalysis(JobPlan job)
-    {
-        if (job is { HasOwnSettings: true, Dictionary.IsEmpty: false })
-            AnalysisCatalog.Create(job);
-        else
-            AnalysisCatalog.CheckName(job);
     }
 
     private static void Print(TextWriter output, IReadOnlyList<Finding> findings, bool isReady)

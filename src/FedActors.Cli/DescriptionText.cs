@@ -1,4 +1,5 @@
 using FedActors.Reports;
+using FedActors.Reports.Wording;
 using Spectre.Console;
 
 namespace FedActors.Cli;

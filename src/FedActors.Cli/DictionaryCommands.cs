@@ -1,9 +1,8 @@
 using System.CommandLine;
-using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Client.Files;
 using FedActors.Data;
 using FedActors.Data.Drafting;
+using FedActors.Data.Sections;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
@@ -25,7 +24,7 @@ internal static class DictionaryCommands
             var node = NodeFile.Read(parsed.GetValue(config)!);
             var hospital = node.Hospital ?? throw new FaultException(new Fault(InputFaults.Usage,
                 "A hub has no datasets.", node.File, "Give the node file of a hospital."));
-            var findings = hospital.Datasets.Select(Examine).ToList();
+            var findings = hospital.Datasets.Select(DatasetCheck.Examine).ToList();
             var passed = findings.FindAll(one => one.Faults.Count == 0);
             var text = string.Join('\n', passed.Select(one =>
                 $"Dataset {one.Name}: all {one.Rows:#,0} rows of {one.Patients:#,0} patients follow the dictionary."));
@@ -51,37 +50,18 @@ internal static class DictionaryCommands
             "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output, patients, hospitals };
         command.SetAction(parsed =>
         {
-            var dictionary = DictionaryFile.Read(parsed.GetValue(file)!);
+            var dictionary = DictionaryFile.Read(parsed.GetValue(file)!, DictionarySection.Read);
             var path = parsed.GetValue(output)!;
             var count = parsed.GetValue(patients);
-            DataCommands.RequireNew(path);
-            using (var csv = DataCommands.Create(path))
+            OutputFile.RequireNew(path);
+            using (var csv = OutputFile.Create(path))
             {
                 foreach (var cells in MockPatients.MakeLines(dictionary, count, parsed.GetValue(hospitals)))
-                    csv.WriteLine(string.Join(',', cells.Select(DataCommands.Field)));
+                    csv.WriteLine(OutputFile.WriteRow(cells));
             }
             terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },
                 $"{count:#,0} made-up patients are in {path}.");
         });
         return command;
     }
-
-    // Needs neither identity nor holdout key, so a hospital can check its data before it joins.
-    private static Finding Examine(DatasetPlan dataset)
-    {
-        try
-        {
-            var notes = new List<string>();
-            var rows = DatasetRows.Read(dataset.Source with { MayQuote = true }, dataset.ReadDictionary());
-            var patients = rows.Divide(new KeyedHoldout([]), notes).Patients;
-            return new Finding(dataset.Name, rows.Table.Rows, patients, notes, []);
-        }
-        catch (FaultException e)
-        {
-            var faults = e.Faults.Select(fault => fault with { What = $"Dataset {dataset.Name}: {fault.What}" });
-            return new Finding(dataset.Name, 0, 0, [], [.. faults]);
-        }
-    }
-
-    private sealed record Finding(string Name, int Rows, int Patients, List<string> Notes, List<Fault> Faults);
 }

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using FedActors.Client.Connection;
+using static FedActors.Client.Connection.HubEndpoint;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
@@ -6,12 +8,6 @@ namespace FedActors.Cli;
 /// <summary>The options <c>--identity</c> and <c>--node</c> of a command that talks to the hub.</summary>
 internal sealed class HubOptions
 {
-    /// <summary>The environment variable that names a person's identity folder.</summary>
-    public const string IdentityVariable = "FEDACTORS_IDENTITY";
-
-    /// <summary>The environment variable that names the loopback port.</summary>
-    public const string NodeVariable = "FEDACTORS_NODE";
-
     private const string UsualNode = "127.0.0.1:7072";
 
     private readonly Option<string?> _identity = Optional<string?>("--identity", "DIR",
@@ -36,11 +32,11 @@ internal sealed class HubOptions
     public async Task<HubEndpoint> ConnectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancel)
     {
         if (parsed.GetValue(_identity) is { } folder)
-            return await HubEndpoint.ConnectAsync(folder, terminal, cancel);
+            return await HubEndpoint.ConnectAsync(folder, terminal.ToProgress(), cancel);
         if (parsed.GetValue(_node) is { } node)
             return HubEndpoint.AtLoopback(node);
         if (terminal.Variable(IdentityVariable) is { Length: > 0 } usual)
-            return await HubEndpoint.ConnectAsync(usual, terminal, cancel);
+            return await HubEndpoint.ConnectAsync(usual, terminal.ToProgress(), cancel);
         return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : UsualNode);
     }
 }

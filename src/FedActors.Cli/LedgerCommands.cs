@@ -1,15 +1,14 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hub.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
@@ -36,20 +35,8 @@ internal static class LedgerCommands
             "fedactors privacy create --ledger stroke-unit.ledger --policy policy.conf") { ledger, policy };
         command.SetAction(parsed =>
         {
-            var (path, rules) = (parsed.GetValue(ledger)!, PolicyFile.Read(parsed.GetValue(policy)!));
-            PrivacyLedger created;
-            try
-            {
-                created = PrivacyLedgerFile.CreateWithKey(path, rules, terminal.Clock.GetUtcNow());
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                if (PrivacyLedgerFile.RefusalOf(e) is PrivacyRefusal.LedgerLocked locked)
-                    throw Refused(locked, path);
-                throw new FaultException(
-                    new Fault(StudyFaults.LedgerUnavailable, $"The ledger cannot be created: {e.Message}",
-                        path, "Give the path of a new file in a folder that this user may write."));
-            }
+            var rules = PolicyFile.Read(parsed.GetValue(policy)!);
+            var created = new LedgerCare(parsed.GetValue(ledger)!).Create(rules, terminal.Clock.GetUtcNow());
             Show(terminal, parsed.GetValue(json), created, null);
         });
         return command;
@@ -67,16 +54,7 @@ internal static class LedgerCommands
         command.SetAction(parsed =>
         {
             var path = parsed.GetValue(file)!;
-            try
-            {
-                HoldoutKeyFile.Write(path, HoldoutKeyFile.Draw());
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                    $"The holdout key cannot be written: {e.Message.TrimEnd('.')}.",
-                    path, "Give the path of a new file in a folder that this user may write."));
-            }
+            LedgerCare.CreateHoldoutKey(path);
             terminal.OutputText.WriteLine($"The holdout key is in {path}. Back up this file together with the ledger.");
         });
         return command;
@@ -100,20 +78,13 @@ internal static class LedgerCommands
                 return await OperatorCommands.RunAsync(
                     new OperatorRequest.ShowPrivacy(), endpoint, terminal, parsed.GetValue(json), cancel);
             }
-            var reading = LedgerReading.Of(path);
             var rules = parsed.GetValue(policy) is { } file ? PolicyFile.Read(file) : null;
-            if (reading.Ledger is not { } read)
-                throw Refused(reading.Damage!, path);
-            if (rules is not null && rules.Scope != read.Scope)
-                throw new FaultException(
-                    new PrivacyRefusal.LedgerOfAnotherScope(rules.Scope, read.Scope).ToFault(path));
-            var refusal = reading.Damage;
-            if (refusal is null && read.Contradiction is { } witnessed)
-                refusal = new PrivacyRefusal.LedgerRollback(read.Head, witnessed);
+            var (read, refusal) = new LedgerCare(path).Read(rules);
             Show(terminal, parsed.GetValue(json), read, rules?.Lifetime, refusal);
-            if (refusal is not null && !parsed.GetValue(json))
-                throw Refused(refusal, path);
-            return (int)(refusal is null ? ExitCode.Done : ExitOf(refusal));
+            var fault = refusal?.ToFault(path);
+            if (fault is not null && !parsed.GetValue(json))
+                throw new FaultException(fault);
+            return (int)(fault?.ExitCode ?? ExitCode.Done);
         });
         return command;
     }
@@ -154,64 +125,12 @@ internal static class LedgerCommands
                 if (string.IsNullOrWhiteSpace(parsed.GetValue(option)) || parsed.GetValue(option)!.Length > 1000)
                     throw new FaultException(new Fault(InputFaults.Usage, $"{option.Name} is empty or too long.",
                         "command line", "Use 1 to 1,000 characters."));
-            var mended = Reconciled(
-                path, parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge,
-                terminal.Clock.GetUtcNow());
+            var correction = new LedgerCorrection(
+                parsed.GetValue(who)!, parsed.GetValue(why)!, known, parsed.GetValue(shared), charge);
+            var mended = new LedgerCare(path).Reconcile(correction, terminal.Clock.GetUtcNow());
             Show(terminal, parsed.GetValue(json), mended, null);
         });
         return command;
-    }
-
-    private static PrivacyLedger Reconciled(
-        string path, string who, string why, LedgerHead? known, long? shared, PrivacyBudget charge, DateTimeOffset now)
-    {
-        var reading = LedgerReading.Of(path);
-        if (reading is { Damage: null, Ledger: { Contradiction: null } before }
-            && known?.Sequence <= before.ReconciledAt && charge == default)
-            throw new FaultException(new Fault(InputFaults.Usage,
-                $"The reconciliation in record {before.ReconciledAt} covers all earlier heads, so this head would add "
-                    + "nothing.", "--witness",
-                "If that reconciliation charged too little, give the missing amount as --epsilon and --delta."));
-        if (reading is { Damage: PrivacyRefusal.LedgerDamaged damage, Ledger: not null })
-        {
-            // The content of the damaged part is unknown. Only a person may decide to charge nothing for it.
-            if (known is null && charge == default)
-                throw new FaultException(new Fault(PrivacyFaults.LedgerDamaged,
-                    $"{damage.What} The amount that is missing is unknown.", path,
-                    "Give --witness with the newest head that the hub or another hospital knows. Or give --epsilon and "
-                        + "--delta with the largest amount that may be missing."));
-            var last = Try(path, () => reading.LastRecordIn(path));
-            if (known?.Sequence < last && charge == default)
-                throw new FaultException(new Fault(PrivacyFaults.LedgerDamaged,
-                    $"The damaged file reaches record {last}, but the head is of record {known.Value.Sequence}. "
-                        + "The amount that the later records spent is unknown.", path,
-                    "Give a newer head. Or add --epsilon and --delta with the largest amount that may be missing."));
-            return Try(path, () => PrivacyLedgerFile.Mend(path, who, why, known, charge, now, out _, shared));
-        }
-        if (reading.Ledger is not { } ledger)
-            throw Refused(reading.Damage!, path);
-        if (ledger.Contradiction is null && known is null && shared is null && charge == default)
-            throw new FaultException(new Fault(InputFaults.Usage,
-                "The ledger is intact and no witness contradicts it, so there is nothing to reconcile.",
-                path, "If you know that a charge is missing, give --witness, or --epsilon and --delta. After a "
-                    + "restore, give --shared-up-to with the number that 'fedactors restore' has printed."));
-        using var file = PrivacyLedgerFile.Open(path, ledger.Scope, isFlushed: true, out var refusal)
-            ?? throw Refused(refusal!, path);
-        return file.Reconcile(who, why, known, shared, charge, now) is LedgerDecision.Refused refused
-            ? throw Refused(refused.Reason, path)
-            : file.Ledger;
-    }
-
-    private static T Try<T>(string path, Func<T> use)
-    {
-        try
-        {
-            return use();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw Refused(PrivacyLedgerFile.RefusalOf(e), path);
-        }
     }
 
     private static LedgerHead HeadOf(string text)
@@ -300,12 +219,4 @@ internal static class LedgerCommands
         foreach (var loss in ledger.Reconciliations)
             Line("reconciled", loss == default ? "without a charge" : $"{loss}");
     }
-
-    private static FaultException Refused(PrivacyRefusal refusal, string path) =>
-        new(ExitOf(refusal), refusal.ToFault(path));
-
-    // A rollback or a lock means that the file is intact but may not be used now. Every other refusal means that the
-    // file is unusable.
-    private static ExitCode ExitOf(PrivacyRefusal refusal) =>
-        refusal is PrivacyRefusal.LedgerRollback or PrivacyRefusal.LedgerLocked ? ExitCode.Refused : ExitCode.BadInput;
 }

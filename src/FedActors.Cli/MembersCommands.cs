@@ -1,7 +1,7 @@
 using System.CommandLine;
-using FedActors.Hub.Api;
-using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
+using FedActors.Client.Connection;
+using FedActors.Client.Office;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Membership;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -19,21 +19,6 @@ internal static class MembersCommands
             Import(terminal, json),
         };
 
-    /// <summary>Runs code that writes files, and explains its failure.</summary>
-    public static void WriteFiles(string where, Action write)
-    {
-        try
-        {
-            write();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"A file cannot be written: {e.Message.TrimEnd('.')}.", where,
-                "Choose a place that this user may write, and run the command again."));
-        }
-    }
-
     private static CommandWithExample Pull(Terminal terminal, Option<bool> json)
     {
         var file = new Argument<string>("FILE")
@@ -48,11 +33,8 @@ internal static class MembersCommands
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var pull = new OperatorRequest.PullRequests();
-            var requests = (await OperatorClient.AskAsync<RequestListing>(endpoint, pull, cancel)).Requests;
             var path = parsed.GetValue(file)!;
-            WriteFiles(path, () => File.WriteAllBytes(path, MembershipJson.Write(requests)));
-            var names = requests.Select(request => PeerText.Safe(request.Name)).ToList();
+            var names = await MembersCourier.PullAsync(endpoint, path, cancel);
             var text = names.Count == 0
                 ? $"No request waits for the office. {path} has an empty list."
                 : $"{path} has the requests of {string.Join(", ", names)}. Carry it to the office.";
@@ -65,27 +47,21 @@ internal static class MembersCommands
     {
         var file = new Argument<string>("FILE") { Description = "The members file from the office." };
         var identity = Optional<string?>("--identity", "DIR",
-            $"The identity folder. Default: {HubOptions.IdentityVariable}, or '{IdentityFolder.UsualName}'.");
+            $"The identity folder. Default: {HubEndpoint.IdentityVariable}, or '{IdentityFolder.UsualName}'.");
         var command = new CommandWithExample("import",
             "Gives a members file to one node or person, without the hub. A running node needs no restart.",
             "fedactors members import members.json --identity /var/lib/fedactors/identity")
         { file, identity };
         command.SetAction(parsed =>
         {
-            var usual = terminal.Variable(HubOptions.IdentityVariable) is { Length: > 0 } named
+            var usual = terminal.Variable(HubEndpoint.IdentityVariable) is { Length: > 0 } named
                 ? named
                 : IdentityFolder.UsualName;
             var folder = new IdentityFolder(parsed.GetValue(identity) ?? usual);
-            var path = parsed.GetValue(file)!;
-            WriteFiles(folder.Location, () => folder.Import(MembersFile.ReadBytes(path), path));
-            var members = folder.ReadMembers()!;
-            if (members.CheckExpiry(terminal.Clock.GetUtcNow()) is { } expired)
-                terminal.Notes([$"{expired}"]);
+            var members = MembersCourier.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
             var name = folder.ReadOwner().Name;
-            if (folder.IsWaiting || members.List.Find(name) is null)
-                terminal.Notes([$"This file does not admit '{name}'."]);
-            terminal.Answer(parsed.GetValue(json), new { Name = name, members.List.Version },
-                $"'{name}' now has the members file of version {members.List.Version}.");
+            terminal.Answer(parsed.GetValue(json), new { Name = name, members.Version },
+                $"'{name}' now has the members file of version {members.Version}.");
         });
         return command;
     }

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using FedActors.Client.Office;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using static FedActors.CommandLine.CommandOptions;
@@ -12,7 +12,7 @@ namespace FedActors.Cli;
 /// <summary><c>fedactors office</c>: decides who belongs to a federation. No command uses the network.</summary>
 internal static class OfficeCommands
 {
-    private const string HubName = "hub";
+    private const string HubName = FederationOffice.HubName;
 
     public static Command Create(Terminal terminal, Option<bool> json) =>
         new("office", "At the federation's office, offline: invites, admits and revokes members.")
@@ -37,12 +37,9 @@ internal static class OfficeCommands
         command.SetAction(parsed =>
         {
             var folder = parsed.GetValue(office)!;
-            var addresses = ParseHubs(parsed.GetValue(hubs)!);
-            var secret = Passphrase.Choose(terminal, parsed.GetValue(passphrase));
-            var authority = CertificateAuthority.Init(
-                folder, parsed.GetValue(federation)!, addresses, secret, terminal.Clock);
-            var invitation = authority.Invite(
-                HubName, Role.Hub, parsed.GetValue(output)!, TimeSpan.FromDays(CertificateAuthority.InvitationDays));
+            var authority = FederationOffice.Create(folder, parsed.GetValue(federation)!, parsed.GetValue(hubs)!,
+                () => Passphrase.Choose(terminal, parsed.GetValue(passphrase)), terminal.Clock);
+            var invitation = authority.InviteHub(parsed.GetValue(output)!);
             var document = new
             {
                 Office = folder,
@@ -77,11 +74,7 @@ internal static class OfficeCommands
         {
             var authority = Open(parsed.GetValue(office)!, terminal);
             var chosen = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
-            var lifetime = TimeSpan.FromDays(parsed.GetValue(days));
-            var folder = parsed.GetValue(output)!;
-            var files = new List<string>();
-            foreach (var name in parsed.GetValue(names)!.Distinct())
-                MembersCommands.WriteFiles(folder, () => files.Add(authority.Invite(name, chosen, folder, lifetime)));
+            var files = authority.Invite(parsed.GetValue(names)!, chosen, parsed.GetValue(output)!, parsed.GetValue(days));
             terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
                 {string.Join('\n', files)}
                 Each invitation is a secret. Send it directly to its member, never through the hub's operator.
@@ -110,12 +103,8 @@ internal static class OfficeCommands
         command.SetAction(parsed =>
         {
             var authority = Open(next.ReadOffice(parsed), terminal);
-            var requests = parsed.GetValue(files)!.SelectMany(JoinRequest.ReadAll).ToList();
-            if (parsed.GetValue(codes) is [_, ..] chosen)
-                requests = SelectByCode(requests, chosen, authority.Fingerprint);
-            if (parsed.GetValue(hubs) is [_, ..] addresses)
-                authority.MoveHub(ParseHubs(addresses));
-            var verdicts = authority.Admit(requests, TimeSpan.FromDays(parsed.GetValue(days)));
+            var verdicts = authority.Admit(
+                parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? [], parsed.GetValue(days));
             var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
             foreach (var verdict in refused)
                 terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
@@ -140,25 +129,15 @@ internal static class OfficeCommands
             var revoked = parsed.GetValue(name)!;
             authority.Revoke(revoked);
             var path = next.Write(parsed, authority);
-            var document = new { Revoked = revoked, File = path, authority.State.List.Version };
+            var document = new { Revoked = revoked, File = path, authority.Members.Version };
             terminal.Answer(parsed.GetValue(json), document,
                 $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
         });
         return command;
     }
 
-    private static List<JoinRequest> SelectByCode(List<JoinRequest> requests, string[] codes, Digest fingerprint)
-    {
-        var known = requests.Select(request => request.ComputeCode(fingerprint));
-        if (codes.Except(known).FirstOrDefault() is { } unknown)
-            throw new FaultException(new Fault(RuntimeFaults.RequestMalformed,
-                $"No request has the code {unknown}. Nobody was admitted.", "--code",
-                "Check the code. If it is right, the request has not arrived, or the member's invitation is forged."));
-        return requests.FindAll(request => codes.Contains(request.ComputeCode(fingerprint)));
-    }
-
     private static void Show(
-        ImmutableArray<Verdict> verdicts, string path, CertificateAuthority authority, Terminal terminal, bool isJson)
+        ImmutableArray<RequestOutcome> verdicts, string path, FederationOffice authority, Terminal terminal, bool isJson)
     {
         var admitted = verdicts.Where(verdict => verdict.Member is not null)
             .Select(verdict => new { verdict.Member!.Name, Role = Names.Of(verdict.Member.Role), verdict.Code })
@@ -170,7 +149,7 @@ internal static class OfficeCommands
             Admitted = admitted,
             Refused = refused,
             File = path,
-            authority.State.List.Version,
+            authority.Members.Version,
             Fingerprint = $"{authority.Fingerprint}",
         };
         var lines = admitted.Select(one => $"Admitted {one.Name} as {one.Role}. Code: {one.Code}").ToList();
@@ -180,22 +159,15 @@ internal static class OfficeCommands
         terminal.Answer(isJson, document, string.Join('\n', lines));
     }
 
-    private static string DescribeFile(string path, CertificateAuthority authority)
+    private static string DescribeFile(string path, FederationOffice authority)
     {
-        var list = authority.State.List;
+        var list = authority.Members;
         return $"{path} has version {list.Version}, and expires on {list.Expires.UtcDateTime:u}. Give it to the hub "
             + "with 'fedactors members push', or with 'fedactors members import' if the hub does not run yet.";
     }
 
-    private static ImmutableArray<HostPort> ParseHubs(string[] texts) =>
-    [
-        .. texts.Select(text => HostPort.TryParse(text) ?? throw new FaultException(new Fault(
-            RuntimeFaults.AddressMalformed, $"'{text}' is not a valid address.",
-            "--hub", "Write host:port, with a host name or an IPv4 address."))),
-    ];
-
-    private static CertificateAuthority Open(string folder, Terminal terminal) =>
-        CertificateAuthority.Open(folder, () => Passphrase.Read(terminal), terminal.Clock);
+    private static FederationOffice Open(string folder, Terminal terminal) =>
+        new(CertificateAuthority.Open(folder, () => Passphrase.Read(terminal), terminal.Clock));
 
     private static Option<string> OfficeFolder() => WithDefault("--office", "DIR", "The office's folder.", "office");
 
@@ -221,11 +193,10 @@ internal static class OfficeCommands
 
         public string ReadOffice(ParseResult parsed) => parsed.GetValue(_office)!;
 
-        public string Write(ParseResult parsed, CertificateAuthority authority)
+        public string Write(ParseResult parsed, FederationOffice authority)
         {
             var path = parsed.GetValue(_output)!;
-            var bytes = authority.Issue(TimeSpan.FromDays(parsed.GetValue(_days)));
-            MembersCommands.WriteFiles(path, () => File.WriteAllBytes(path, bytes));
+            authority.Issue(path, parsed.GetValue(_days));
             return path;
         }
     }

@@ -1,10 +1,10 @@
 using System.CommandLine;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
-using FedActors.Node.Configuration;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
@@ -130,7 +130,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     }
 
     /// <summary><c>study show --config</c>.</summary>
-    /// <param name="job">Shows this job's file instead of the page.</param>
+    /// <param name="job">Shows this job's settings instead of the page.</param>
     public void Show(string config, string study, string? job, bool isJson)
     {
         var review = Open(config, officer: "").Review(study);
@@ -218,13 +218,13 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     }
 
     private static List<string> ListWaiting(StudyReview review) =>
-        [.. review.Waiting.Select(job => review.Read(job).Plan.ShortName)];
+        [.. review.Waiting.Select(job => review.Read(job).Job.ShortName)];
 
     private DataOfficer Open(ParseResult parsed, string? seenKeys = null) =>
         Open(parsed.GetValue(_config)!, RequireText(parsed, _officer), seenKeys);
 
     private DataOfficer Open(string config, string officer, string? seenKeys = null) =>
-        new(NodeFile.Read(config), officer, terminal.Clock)
+        new(HospitalNode.Read(config), officer, terminal.Clock)
         {
             Log = text => terminal.Notes([text]),
             SeenKeys = seenKeys,

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Client.Connection;
+using FedActors.Client.Results;
 using FedActors.Core.Results;
-using FedActors.Hub.Api;
-using FedActors.Hub.Gateway;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
-using FedActors.Simulation.Results;
+using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
@@ -48,8 +48,8 @@ internal static class OperatorCommands
             {
                 var line = isJson ? JsonSerializer.Serialize(reply.Document.ToJson(), format) : reply.Text;
                 terminal.OutputText.WriteLine(line);
-                if (command.IsStream && reply.Document is JobStatus { HasFailed: true } job)
-                    exit = job.ChooseExitCode();
+                if (command.IsStream && reply.Document is JobStatus { HasFailed: true, Fault: { } fault })
+                    exit = fault.ToFault().ExitCode;
             }
         }
         catch (OperationCanceledException) when (command.IsStream)
@@ -57,30 +57,6 @@ internal static class OperatorCommands
             terminal.ProgressText.WriteLine("Stopped watching. The job continues at the hub.");
         }
         return (int)exit;
-    }
-
-    /// <summary>The answers of <c>job watch</c>.</summary>
-    public static IAsyncEnumerable<OperatorReply> WatchAsync(
-        HubEndpoint node, string job, CancellationToken cancel) =>
-        OperatorClient.RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
-
-    /// <summary>Fetches a job's result from the hub, and writes its files into a folder.</summary>
-    public static async Task<JobResult> ExportAsync(
-        HubEndpoint node, string job, string folder, Terminal terminal, CancellationToken cancel)
-    {
-        // A job with signatures is done, so the later answers belong to them.
-        var request = new OperatorRequest.ExportJob(job, Signatures: true);
-        var signed = SignedResult.From(await OperatorClient.AskAsync<JobSignatures>(node, request, cancel));
-        var result = await OperatorClient.FetchResultAsync(node, job, cancel);
-        ExportedModel? exported = null;
-        if (result.WeightsSha256 is not null)
-        {
-            var progress = ShowProgress("Downloading the trained model", terminal);
-            exported = await OperatorClient.FetchModelAsync(node, job, progress, cancel);
-            result = exported.Result;
-        }
-        new ResultExport(result, exported?.Weights, signed).Write(folder, terminal);
-        return result;
     }
 
     /// <summary>The command line of one operator command.</summary>
@@ -131,8 +107,7 @@ internal static class OperatorCommands
     public static async Task<int> ExportAsync(
         HubEndpoint node, string job, string folder, Terminal terminal, bool isJson, CancellationToken cancel)
     {
-        new ResultFolder(folder).ProtectSimulation();
-        var result = await ExportAsync(node, job, folder, terminal, cancel);
+        var result = await ResultExport.ExportAsync(node, job, folder, terminal.ToProgress(), cancel);
         if (!isJson)
             PaperText.PrintTables(terminal.Output, result);
         terminal.Warn(result.Warnings);
@@ -140,7 +115,4 @@ internal static class OperatorCommands
         terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
         return (int)ExitCode.Done;
     }
-
-    private static TransferProgress ShowProgress(string activity, Terminal terminal) =>
-        new(activity, terminal.ProgressText.WriteLine, terminal.Clock);
 }

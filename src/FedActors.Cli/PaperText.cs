@@ -1,7 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Reports;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 using Spectre.Console;
 
 namespace FedActors.Cli;

@@ -9,7 +9,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
-using FedActors.Reports;
+using FedActors.Reports.Wording;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

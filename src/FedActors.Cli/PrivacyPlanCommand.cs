@@ -1,12 +1,14 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Training;
+using FedActors.Core.Noise;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
-using FedActors.Reports;
+using FedActors.Reports.Wording;
 using FedActors.Runtime.Hocon;
-using static FedActors.Reports.ResultText;
+using static FedActors.Reports.Wording.ResultText;
 
 namespace FedActors.Cli;
 
@@ -28,8 +30,10 @@ internal static class PrivacyPlanCommand
         command.SetAction((parsed, cancel) =>
         {
             var file = parsed.GetValue(job)!;
-            var (plan, size) = question.Read(parsed, file, cancel);
-            if (plan.Privacy.Mode == PrivacyMode.Off)
+            var sized = question.Read(parsed, file, cancel);
+            var plan = sized.Run;
+            var size = sized.Size;
+            if (plan.Job.Privacy.Mode == PrivacyMode.Off)
                 throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
@@ -43,24 +47,27 @@ internal static class PrivacyPlanCommand
         return command;
     }
 
-    private static string UnitOf(JobPlan plan) => plan.Privacy.Mode == PrivacyMode.Hospital
+    // The forecast is that of the first step with noise.
+    private static StepNoise FindNoise(AnalysisRun plan) => plan.Limits.Noise[0];
+
+    private static string UnitOf(AnalysisRun plan) => plan.Job.Privacy.Mode == PrivacyMode.Hospital
         ? "a whole hospital"
         : "all records of one patient of one hospital";
 
-    private static JsonObject Document(JobPlan plan, JobSize? size, PrivacyForecast forecast) => new()
+    private static JsonObject Document(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
     {
-        ["job"] = plan.Name,
-        ["mode"] = Names.Of(plan.Privacy.Mode),
+        ["job"] = plan.Job.Name,
+        ["mode"] = Names.Of(plan.Job.Privacy.Mode),
         ["unit"] = UnitOf(plan),
         ["neighbours"] = "add or remove",
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
         ["epsilon"] = forecast.Enforced.Epsilon,
         ["epsilonShown"] = forecast.Shown,
         ["delta"] = forecast.Enforced.Delta,
-        ["samplingRate"] = plan.Privacy.SamplingRate,
-        ["rounds"] = plan.Training.Rounds,
-        ["releases"] = JobPrivacy.Releases(plan),
-        ["stepsPerRound"] = JobPrivacy.StepsPerRound(plan),
+        ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
+        ["rounds"] = FindNoise(plan).Rounds,
+        ["releases"] = FindNoise(plan).Releases,
+        ["stepsPerRound"] = FindNoise(plan).SumsPerRound,
         ["epsilonAfter"] = new JsonArray([.. forecast.Course.Select(point =>
             new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
         ["hospitals"] = size?.Hospitals,
@@ -74,24 +81,24 @@ internal static class PrivacyPlanCommand
         })]),
         ["falseAlarms"] = PrivacyForecast.FalseAlarms,
         ["found"] = forecast.Found,
-        ["meaning"] = forecast.Meaning(plan.Privacy.Mode),
+        ["meaning"] = forecast.Meaning(plan.Job.Privacy.Mode),
     };
 
-    private static void Print(TextWriter output, JobPlan plan, JobSize? size, PrivacyForecast forecast)
+    private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
     {
         string Text(double value) => NumberText.Of(value, 4);
         void Line(string name, string value) => output.WriteLine($"{name,-22}{value}");
 
         Line("job",
-            $"{plan.Name}, {Plural(plan.Training.Rounds, "round")} and "
-                + $"{JobPrivacy.Releases(plan) - plan.Training.Rounds} spare, "
-                + $"{Plural(JobPrivacy.StepsPerRound(plan), "noisy sum")} each");
-        Line("mode", Names.Of(plan.Privacy.Mode));
+            $"{plan.Job.Name}, {Plural(FindNoise(plan).Rounds, "round")} and "
+                + $"{FindNoise(plan).Releases - FindNoise(plan).Rounds} spare, "
+                + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
+        Line("mode", Names.Of(plan.Job.Privacy.Mode));
         Line("protects", $"{UnitOf(plan)}, added or removed");
         Line("noise",
             $"{Text(forecast.NoiseMultiplier)} times the clip of "
-                + $"{Text(plan.Privacy.Clip)}, "
-                + $"at a sampling rate of {Text(plan.Privacy.SamplingRate)}");
+                + $"{Text(FindNoise(plan).Privacy.Clip)}, "
+                + $"at a sampling rate of {Text(FindNoise(plan).Privacy.SamplingRate)}");
         Line("epsilon",
             $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
                 + $"charged to each hospital; the tightest known bound is {ResultText.Bound(forecast.Shown)}");
@@ -115,7 +122,7 @@ internal static class PrivacyPlanCommand
         output.WriteLine();
         output.WriteLine("The clip is the most that one patient or hospital can add to a sum. Spare rounds pay for "
             + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
-        output.WriteLine(forecast.Meaning(plan.Privacy.Mode));
+        output.WriteLine(forecast.Meaning(plan.Job.Privacy.Mode));
         output.WriteLine(
             "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "
                 + "the timing of messages, and people inside a hospital.");

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using FedActors.Cli;
 using FedActors.Protocol.Faults;
-using FedActors.Simulation;
+using FedActors.Simulation.Runs;
 
 using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using FedActors.CommandLine.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Simulation;
+using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -43,10 +43,10 @@ internal static class RehearseCommand
             {
                 var study = RehearsedStudy.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
                 terminal.Notes(study.Jobs.SelectMany(job => job.Notes).Distinct());
-                var name = study.IsFromFile ? study.Name : study.Setup.Plan.Name;
+                var name = study.IsFromFile ? study.Name : study.Setup.Job.ShortName;
                 var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
                 using var folder = RehearsalFolder.Open(path);
-                await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal);
+                await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress());
                 var result = await rehearsal.RunAsync(cancel);
                 terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
                 if (parsed.GetValue(keep))

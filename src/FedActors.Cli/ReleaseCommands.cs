@@ -1,4 +1,5 @@
 using System.CommandLine;
+using FedActors.Client.Files;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
@@ -67,7 +68,7 @@ internal static class ReleaseCommands
 
     private static void WriteCsv(string path, ReleaseListing listing, Terminal terminal)
     {
-        DataCommands.RequireNew(path);
+        OutputFile.RequireNew(path);
         try
         {
             using var file = new StreamWriter(path);

@@ -1,8 +1,12 @@
 using System.CommandLine;
-using FedActors.Hub.Api;
+using FedActors.Client.Connection;
+using FedActors.Client.Files;
+using FedActors.Client.Results;
+using FedActors.Client.Signing;
+using FedActors.CommandLine.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
-using FedActors.Simulation.Results;
+using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;
@@ -41,8 +45,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var reply = await new Researcher(endpoint, terminal)
-                .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
+            var reply = await new Researcher(endpoint, terminal.ToProgress())
+                .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancel);
             terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
         });
         return command;
@@ -61,8 +65,19 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             var folder = parsed.GetValue(output)!;
             new ResultFolder(folder).ProtectSimulation();
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var researcher = new Researcher(endpoint, terminal);
-            var job = await researcher.RunAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, text: null, cancel);
+            var researcher = new Researcher(endpoint, terminal.ToProgress());
+            var submitted = await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancel);
+            var job = submitted.Document.Job;
+            try
+            {
+                await researcher.AwaitAsync(submitted.Document, cancel);
+            }
+            catch (OperationCanceledException)
+            {
+                throw new FaultException(new Fault(CommandLineFaults.Interrupted,
+                    $"The command was interrupted. Job '{job}' goes on at the hub.", "",
+                    "Run the same command again to get its result, or end the job with 'job abort'."));
+            }
             return await OperatorCommands.ExportAsync(endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
         });
         return command;
@@ -93,9 +108,9 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             var request = new OperatorRequest.ShowDataset(parsed.GetValue(name)!);
             if (parsed.GetValue(write) is not { } file)
                 return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
-            DataCommands.RequireNew(file);
+            OutputFile.RequireNew(file);
             var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancel);
-            using (var writer = DataCommands.Create(file))
+            using (var writer = OutputFile.Create(file))
                 await writer.WriteAsync(dataset.Dictionary);
             terminal.Notes(dataset.Differences.Select(PeerText.Safe));
             terminal.Answer(parsed.GetValue(json), dataset.ToJson(),
@@ -113,7 +128,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var request = new Researcher(endpoint, terminal).SignStudy(parsed.GetValue(file)!);
+            var request = new Researcher(endpoint, terminal.ToProgress()).SignStudy(parsed.GetValue(file)!);
             return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
         });
         return command;
@@ -140,7 +155,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateShow(OfficerCommands officer)
     {
         var name = new Argument<string>("NAME") { Description = "The study's name." };
-        var job = Optional<string?>("--job", "NAME", "With --config: shows this job's signed file.");
+        var job = Optional<string?>("--job", "NAME", "With --config: shows this job's signed settings.");
         var command = Begin<OperatorRequest.ShowStudy>(name, _config, job);
         command.Description += " With --config: the page for the data officer.";
         var hub = new HubOptions(command);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using FedActors.Client.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using static FedActors.CommandLine.CommandOptions;

@@ -1,9 +1,9 @@
 using System.Globalization;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
-using FedActors.Reports;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Reports.Comparisons;
-using FedActors.Simulation;
+using FedActors.Reports.Wording;
+using FedActors.Simulation.Runs;
 using Spectre.Console;
 
 namespace FedActors.Cli;

@@ -2,15 +2,12 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Scoring;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
-using FedActors.Core.Results;
-using FedActors.Data;
 using FedActors.Protocol.Faults;
-using FedActors.Reports.Papers;
-using FedActors.Simulation;
-using FedActors.Simulation.Results;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
+using FedActors.Simulation.Sweeps;
 using Spectre.Console;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -55,22 +52,23 @@ internal static class SimulateCommand
             {
                 Compares = !parsed.GetValue(only),
             };
-            var study = Study.Of(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
-            if (!study.IsSingleRun)
-                return (int)await study.RunAsync(options, one => RoundProgress.WatchAsync(
-                    terminal, observer => simulate(one, observer, cancellation)), terminal, parsed.GetValue(json));
-            var analysis = ReadAnalysis(options);
-            if (analysis == JobPlan.Describe)
-                return Describe(options, terminal, parsed.GetValue(json), cancellation);
-            if (analysis != JobPlan.Train)
-                return await AnalyseAsync(options, terminal, parsed.GetValue(json), cancellation);
-            var outcome = await RoundProgress.WatchAsync(
-                terminal, observer => simulate(options, observer, cancellation));
-            if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(Document(outcome));
+            var isJson = parsed.GetValue(json);
+            var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
+            if (!runs.IsSingleRun)
+            {
+                var result = await runs.RunAsync(options, one => TrainAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
+                terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
+                return (int)result.ExitCode;
+            }
+            var file = options.OpenFile();
+            if (file.Trains)
+                Show(await TrainAsync(file, options), terminal, isJson);
             else
-                Comparison.Print(terminal.Output, outcome);
+                Show(await SimulatedAnalysis.RunAsync(file, options, cancellation), options, terminal, isJson);
             return (int)ExitCode.Done;
+
+            Task<RunOutcome> TrainAsync(JobFile read, SimulationOptions run) =>
+                RoundProgress.WatchAsync(terminal, observer => simulate(read, run, observer, cancellation));
         });
         return command;
     }
@@ -97,51 +95,39 @@ internal static class SimulateCommand
         return faults.Count == 0 ? overrides.ToImmutable() : throw new FaultException(faults);
     }
 
-    // The training reports a missing file, and a key that holds no text.
-    private static string ReadAnalysis(SimulationOptions options) =>
-        File.Exists(options.JobFile) && JobFile.Open(options.JobFile, options.Overrides).Analysis is [_, ..] name
-            ? name
-            : JobPlan.Train;
-
-    private static int Describe(SimulationOptions options, Terminal terminal, bool isJson, CancellationToken cancel)
+    private static void Show(RunOutcome outcome, Terminal terminal, bool isJson)
     {
-        var patients = SimulatedJob.Describe(options, cancel);
-        terminal.Notes(patients.Notes);
-        terminal.Warn(patients.Result.Warnings);
-        var folder = new ResultFolder(options.OutDirectory ?? Path.Combine("out", patients.Result.Job));
-        var report = folder.WritePatients(patients);
-        terminal.Answer(isJson, patients.Result.Description!, () =>
-        {
-            DescriptionText.Print(terminal.Output, patients);
-            terminal.Output.WriteLine($"Report: {report}");
-        });
-        return (int)ExitCode.Done;
+        if (isJson)
+            terminal.OutputText.WriteLine(Document(outcome));
+        else
+            ComparisonText.Print(terminal.Output, outcome);
     }
 
-    private static async Task<int> AnalyseAsync(
-        SimulationOptions options, Terminal terminal, bool isJson, CancellationToken cancel)
+    private static void Show(SimulatedAnalysis analysis, SimulationOptions options, Terminal terminal, bool isJson)
     {
-        var (result, story, notes) = await SimulatedAnalysis.RunAsync(options, cancel);
-        var folder = new ResultFolder(options.OutDirectory ?? Path.Combine("out", result.Job));
-        var report = folder.WritePaper(new PaperView(result, story));
-        terminal.Answer(isJson, JsonSerializer.SerializeToNode(result, ResultJson.Indented)!, () =>
+        var result = analysis.Result;
+        var report = analysis.Write(options);
+        var document = result.Description ?? JsonSerializer.SerializeToNode(result, MetricsJson.Indented)!;
+        terminal.Answer(isJson, document, () =>
         {
-            PaperText.Print(terminal.Output, result);
+            if (analysis.Description is { } patients)
+                DescriptionText.Print(terminal.Output, patients);
+            else
+                PaperText.Print(terminal.Output, result);
             terminal.Output.WriteLine($"Report: {report}");
         });
-        terminal.Notes(notes);
+        terminal.Notes(analysis.Notes);
         terminal.Warn(result.Warnings);
-        return (int)ExitCode.Done;
     }
 
     /// <summary>The content of summary.json, followed by facts about this call.</summary>
     private static string Document(RunOutcome outcome)
     {
-        var document = JsonSerializer.SerializeToNode(outcome.Summary, ResultJson.Indented)!.AsObject();
+        var document = JsonSerializer.SerializeToNode(outcome.Summary, MetricsJson.Indented)!.AsObject();
         document["out"] = outcome.OutDirectory;
         document["alreadyFinished"] = outcome.AlreadyFinished;
         document["resumedAfterRound"] = outcome.ResumedAfterRound;
         document["warning"] = outcome.Warning?.ToString();
-        return document.ToJsonString(ResultJson.Indented);
+        return document.ToJsonString(MetricsJson.Indented);
     }
 }

@@ -28,7 +28,7 @@ public sealed record Terminal(
     public void Answer(bool isJson, object document, Action print)
     {
         if (isJson)
-            OutputText.WriteLine(JsonSerializer.Serialize(document, ResultJson.Indented));
+            OutputText.WriteLine(JsonSerializer.Serialize(document, AnswerJson.Options));
         else
             print();
     }

@@ -1,10 +1,11 @@
 using System.CommandLine;
-using FedActors.Consoles;
+using FedActors.Client.Consoles;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
-using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Storage;
+using FedActors.Runtime.Membership;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli.Consoles;
@@ -32,16 +33,16 @@ internal static class ConsoleCommand
         {
             if (parsed.GetValue(config) is { } file)
             {
-                var link = InviteOfficer(NodeFile.Read(file), parsed.GetValue(officer)!, terminal.Clock);
+                var link = OfficerLink.Issue(ReadHospital(file), parsed.GetValue(officer)!, terminal.Clock);
                 terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
                 terminal.Notes([$"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes."]);
                 return;
             }
             var line = new HubLine(
                 await hub.ConnectAsync(parsed, terminal, cancel), again => hub.ConnectAsync(parsed, terminal, again));
-            await using var console = await OpenConsole.StartAsync(line, parsed.GetValue(port), terminal);
+            await using var console = await OpenConsole.StartAsync(line, parsed.GetValue(port), terminal.Clock);
             terminal.Notes(["Open the link in your browser. It works once. Enter prints a new one, and Ctrl+C ends."]);
-            await OpenConsole.ServeAsync(() =>
+            await ServeAsync(() =>
             {
                 var link = console.IssueLink();
                 terminal.Answer(parsed.GetValue(json), new { Link = link }, $"{link}");
@@ -50,36 +51,27 @@ internal static class ConsoleCommand
         return command;
     }
 
-    /// <summary>A link that logs an officer in at a running node.</summary>
-    /// <exception cref="FaultException">FA-8300: the node serves no console on loopback.</exception>
-    public static Uri InviteOfficer(NodePlan node, string officer, TimeProvider clock)
+    private static HospitalNode ReadHospital(string file)
     {
+        var node = NodeFile.Read(file);
         if (node.Hospital is null)
             throw new FaultException(new Fault(HospitalFaults.SettingOfAnotherRole, "A hub serves no pages.", node.File,
                 "Leave --config out. The command then serves the federation's console itself."));
-        if (string.IsNullOrWhiteSpace(officer) || officer.Length > PeerText.Longest)
-            throw new FaultException(new Fault(
-                InputFaults.Usage, "--officer is empty or too long.", "command line", "Give your name."));
-        try
-        {
-            var link = IsRunning(node) ? LoginLinks.OfNode(node.Data, clock).Issue(officer.Trim()) : null;
-            return link ?? throw Unavailable("No running node serves a console for this node file.",
-                "Start the node. Check that node.hospital.console.port is not off, and read the node's log.");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw Unavailable("The node's data folder cannot be written.", "Run this as the user that runs the node.");
-        }
-
-        FaultException Unavailable(string what, string fix) =>
-            new(new Fault(ConsoleFaults.ConsoleUnavailable, what, node.File, fix));
+        return node.AsHospital();
     }
 
-    private static bool IsRunning(NodePlan node)
+    /// <summary>Calls <paramref name="printLinks"/> now, and after each Enter. Returns after Ctrl+C.</summary>
+    public static async Task ServeAsync(Action printLinks, CancellationToken cancel)
     {
-        if (!Directory.Exists(node.Data))
-            return false;
-        using var held = FolderLock.Hold(node.Data);
-        return held is null;
+        printLinks();
+        var keys = new Thread(() =>
+        {
+            while (Console.In.ReadLine() is not null && !cancel.IsCancellationRequested)
+                printLinks();
+        });
+        keys.IsBackground = true;
+        if (!Console.IsInputRedirected)
+            keys.Start();
+        await Task.Delay(Timeout.Infinite, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

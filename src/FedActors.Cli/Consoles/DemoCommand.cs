@@ -1,7 +1,9 @@
 using System.CommandLine;
-using FedActors.Node.Configuration;
+using FedActors.Client.Consoles;
+using FedActors.Hospital.Officer;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
-using FedActors.Simulation;
+using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -45,14 +47,14 @@ internal static class DemoCommand
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
         const string Purpose = "Can five hospitals together learn to recognise malignant breast tumours?";
         var study = new RehearsedStudy("biopsies", Purpose, [job]) { HasBudget = false };
-        await using var rehearsal = new Rehearsal(study, path, port: 0, terminal);
+        await using var rehearsal = new Rehearsal(study, path, port: 0, terminal.ToProgress());
         await rehearsal.LeaveApprovalAsync(Visited, cancel);
         var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
-        await using var console = await OpenConsole.StartAsync(line, port: 0, terminal);
-        var node = NodeFile.Read(rehearsal.LocateNodeFile(Visited));
-        var serving = OpenConsole.ServeAsync(() =>
+        await using var console = await OpenConsole.StartAsync(line, port: 0, terminal.Clock);
+        var node = HospitalNode.Read(rehearsal.LocateNodeFile(Visited));
+        var serving = ConsoleCommand.ServeAsync(() =>
         {
-            var hospital = ConsoleCommand.InviteOfficer(node, "visitor", terminal.Clock);
+            var hospital = OfficerLink.Issue(node, "visitor", terminal.Clock);
             var federation = console.IssueLink();
             terminal.Answer(
                 isJson, new { Hospital = hospital, Federation = federation }, Explain(hospital, federation));

@@ -1,5 +1,5 @@
-using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
@@ -10,8 +10,14 @@ namespace FedActors.Client.Connection;
 /// How a command reaches the hub: as a person through the hub's public port, or through the loopback port on the hub's
 /// own machine.
 /// </summary>
-internal sealed class HubEndpoint : IDisposable
+public sealed class HubEndpoint : IDisposable
 {
+    /// <summary>The environment variable that names a person's identity folder.</summary>
+    public const string IdentityVariable = "FEDACTORS_IDENTITY";
+
+    /// <summary>The environment variable that names the loopback port.</summary>
+    public const string NodeVariable = "FEDACTORS_NODE";
+
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(15);
 
     private readonly TimeProvider _clock;
@@ -31,7 +37,7 @@ internal sealed class HubEndpoint : IDisposable
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null
         ? "Run this on the hub's machine, or name your identity folder with --identity. Name the loopback port with "
-            + $"--node 127.0.0.1:PORT, or in the environment variable {HubOptions.NodeVariable}. "
+            + $"--node 127.0.0.1:PORT, or in the environment variable {NodeVariable}. "
             + "The hub's log shows the port."
         : "Check that the hub runs, and that your network or the proxy in HTTPS_PROXY allows this address. If the hub "
             + "ends each connection, ask the federation's office whether your key is revoked.";
@@ -44,7 +50,7 @@ internal sealed class HubEndpoint : IDisposable
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
             return new HubEndpoint(uri, null, TimeProvider.System);
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
-            $"--node or {HubOptions.NodeVariable}", "Write, for example, 127.0.0.1:7072."));
+            $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
     }
 
     /// <summary>
@@ -53,9 +59,9 @@ internal sealed class HubEndpoint : IDisposable
     /// </summary>
     /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
     public static async Task<HubEndpoint> ConnectAsync(
-        string identityFolder, Terminal terminal, CancellationToken cancel)
+        string identityFolder, ProgressLog progress, CancellationToken cancel)
     {
-        var clock = terminal.Clock;
+        var clock = progress.Clock;
         var folder = new IdentityFolder(identityFolder);
         if (folder.IsWaiting)
             await MembershipClient.JoinAsync(folder, [], ProxyPlan.OfSystem, clock, cancel);
@@ -63,13 +69,14 @@ internal sealed class HubEndpoint : IDisposable
         try
         {
             if (person.Roster.FindPerson(person.Name) is null)
-                throw new FaultException(new Fault(HubFaults.RoleRefused,
+                throw new FaultException(new Fault(RuntimeFaults.RoleRefused,
                     $"'{person.Name}' has the role {Names.Of(person.Role)}, but only people can run commands.",
                     identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
                 throw new FaultException(invalid);
-            await UpdateAsync(person, terminal, cancel);
-            terminal.Notes(person.ListNotices(clock.GetUtcNow()).Select(notice => $"{notice}"));
+            await UpdateAsync(person, progress, cancel);
+            foreach (var notice in person.ListNotices(clock.GetUtcNow()))
+                progress.Note($"{notice}");
             return new HubEndpoint(await FindLeaderAsync(person, clock, cancel), person, clock);
         }
         catch
@@ -82,8 +89,8 @@ internal sealed class HubEndpoint : IDisposable
     /// <summary>The person, for a command that must sign something.</summary>
     /// <exception cref="FaultException">FA-7206: the command has no identity.</exception>
     public MemberIdentity RequirePerson() => Person ?? throw new FaultException(new Fault(
-        HubFaults.RoleRefused, "This command needs the key of a person.", "command line",
-        $"Name your identity folder with --identity, or in the environment variable {HubOptions.IdentityVariable}."));
+        RuntimeFaults.RoleRefused, "This command needs the key of a person.", "command line",
+        $"Name your identity folder with --identity, or in the environment variable {IdentityVariable}."));
 
     /// <summary>A client without a time limit. The caller disposes it.</summary>
     public HttpClient CreateClient()
@@ -96,9 +103,9 @@ internal sealed class HubEndpoint : IDisposable
 
     public void Dispose() => Person?.Dispose();
 
-    private static async Task UpdateAsync(MemberIdentity person, Terminal terminal, CancellationToken cancel)
+    private static async Task UpdateAsync(MemberIdentity person, ProgressLog progress, CancellationToken cancel)
     {
-        using var client = new MembershipClient(person, ProxyPlan.OfSystem, terminal.Clock);
+        using var client = new MembershipClient(person, ProxyPlan.OfSystem, progress.Clock);
         await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
         try
         {
@@ -106,7 +113,7 @@ internal sealed class HubEndpoint : IDisposable
         }
         catch (FaultException failed)
         {
-            terminal.Notes([$"The request for a new certificate has failed. {failed.Faults[0]}"]);
+            progress.Note($"The request for a new certificate has failed. {failed.Faults[0]}");
         }
     }
 

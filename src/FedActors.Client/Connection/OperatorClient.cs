@@ -4,17 +4,16 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Faults;
-using FedActors.Hub.Api;
-using FedActors.Hub.Gateway;
-using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
 
 /// <summary>Runs operator commands at a hub.</summary>
-internal static class OperatorClient
+public static class OperatorClient
 {
     private const int PieceBytes = 1 << 18;
     private const string NotAnEndpoint = "the program at this address is not a management endpoint";
@@ -76,6 +75,10 @@ internal static class OperatorClient
         HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
         (await AnswerAsync<TReply>(node, request, cancel)).Document;
 
+    /// <summary>The answers of <c>job watch</c>.</summary>
+    public static IAsyncEnumerable<OperatorReply> WatchAsync(HubEndpoint node, string job, CancellationToken cancel) =>
+        RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
+
     /// <summary>Fetches a job's result, without its weights.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or the job has no result.</exception>
     public static async Task<JobResult> FetchResultAsync(HubEndpoint node, string job, CancellationToken cancel)
@@ -115,7 +118,7 @@ internal static class OperatorClient
         {
             return ExportedModel.Read(new MemoryStream(file, writable: false));
         }
-        catch (Exception e) when (e is FormatException or JsonException)
+        catch (FormatException)
         {
             throw Unreachable(node, NotAnEndpoint);
         }
@@ -144,7 +147,7 @@ internal static class OperatorClient
             return;
         var isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
         if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
-            throw new FaultException(new Fault(HospitalFaults.EndpointFailed,
+            throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
                     + "reason.", node.Address.Authority, "Read the hub's log. Check that --node names the hub."));
         throw ReadFailure(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
@@ -228,7 +231,7 @@ internal static class OperatorClient
     private static FaultException Unreachable(HubEndpoint node, string reason)
     {
         var endpoint = node.Person is null ? "The hub's management endpoint" : "The hub";
-        return new FaultException(new Fault(NodeFaults.EndpointUnreachable,
+        return new FaultException(new Fault(RuntimeFaults.EndpointUnreachable,
             $"{endpoint} cannot be reached: {reason}.", node.Address.Authority, node.Advice));
     }
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
-using FedActors.Consoles;
-using FedActors.Hub.Api;
+using FedActors.Client.Connection;
+using FedActors.Client.Results;
 using FedActors.Reports.Consoles;
+using FedActors.Reports.Serving;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -16,7 +18,7 @@ namespace FedActors.Client.Consoles;
 /// The federation's pages, on a person's own machine. Each page and each form runs the hub's commands with her key.
 /// The hub checks her role. The pages only leave out what it would refuse.
 /// </summary>
-internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConsole
+internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : IConsole
 {
     public string Site => hub.Federation;
 
@@ -86,7 +88,7 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
     {
         var dataset = await hub.AskAsync<DatasetDetails>(new ShowDataset(name), visit.Cancel);
         return download
-            ? Results.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
+            ? TypedResults.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
             : visit.Show<DictionaryPage>($"Dataset {name}", dataset);
     }
 
@@ -121,16 +123,13 @@ internal sealed class FederationConsole(HubLine hub, Terminal terminal) : IConso
         var folder = Directory.CreateTempSubdirectory("fedactors-export-").FullName;
         try
         {
-            var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
-            var quiet = terminal with { Progress = silent };
-            await hub.UseAsync(
-                node => OperatorCommands.ExportAsync(node, job, folder, quiet, visit.Cancel),
-                visit.Cancel);
+            var quiet = new ProgressLog(_ => { }, clock);
+            await hub.UseAsync(node => ResultExport.ExportAsync(node, job, folder, quiet, visit.Cancel), visit.Cancel);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);
             await ZipFile.CreateFromDirectoryAsync(folder, archive, visit.Cancel);
             archive.Position = 0;
-            return Results.File(archive, "application/zip", $"{job}.zip");
+            return TypedResults.File(archive, "application/zip", $"{job}.zip");
         }
         finally
         {

@@ -1,14 +1,15 @@
-using FedActors.Hub.Api;
-using FedActors.Hub.Faults;
+using FedActors.Client.Connection;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Client.Consoles;
 
 /// <summary>A console's way to the hub. It lasts for hours, so it finds the leader again after a failure. Thread-safe.
 /// </summary>
-internal sealed class HubLine : IDisposable
+public sealed class HubLine : IDisposable
 {
     private readonly Func<CancellationToken, Task<HubEndpoint>> _connect;
     private readonly Role _role;
@@ -47,7 +48,7 @@ internal sealed class HubLine : IDisposable
             return await work(_hub);
         }
         catch (FaultException e) when (e.ExitCode == ExitCode.CannotConnect
-            || e.Faults[0].Number == HubFaults.NodeNotLeading)
+            || e.Faults[0].Number == RuntimeFaults.NodeNotLeading)
         {
             // Other requests may still use the old key, so the garbage collector frees it.
             _hub = await _connect(cancel);

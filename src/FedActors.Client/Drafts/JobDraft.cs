@@ -1,21 +1,19 @@
 using FedActors.Analyses.Tables;
+using FedActors.Client.Connection;
+using FedActors.Client.Files;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
-using FedActors.Data;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Drafts;
 
 /// <summary>The texts of a first job and of its dictionary.</summary>
-internal sealed class JobDraft
+public sealed class JobDraft
 {
-    // The work of a secure sum grows with the square of the number of hospitals.
-    private const int MostInSecureSum = 50;
-
     // A table with more columns beside the names of images is an image encoder's.
     private const int MostBesideImages = 100;
 
@@ -50,6 +48,35 @@ internal sealed class JobDraft
     /// <summary>By column. These columns are no inputs until a person confirms them.</summary>
     public OrderedDictionary<string, string> Questions { get; } = [];
 
+    /// <summary>Writes a new job file and, beside it, its dictionary. Then says what to do next.</summary>
+    /// <exception cref="FaultException">FA-3001: one of the files exists, or cannot be written.</exception>
+    public static void Write(string path, TableSurvey survey, TargetDraft target, ProgressLog progress)
+    {
+        var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
+        var dictionary = Path.ChangeExtension(path, ".dictionary.conf");
+        OutputFile.RequireNew(path);
+        OutputFile.RequireNew(dictionary);
+        var query = survey.DraftQuery(folder);
+        var source = survey.LocateFrom(folder);
+        var draft = new JobDraft(query, target, source);
+        using (var file = OutputFile.Create(path))
+            file.Write(draft.WriteJob(ChooseName(path), Path.GetFileName(dictionary)));
+        using (var file = OutputFile.Create(dictionary))
+            file.Write(draft.WriteDictionary());
+
+        foreach (var question in draft.Questions.Values)
+            progress.Note(question);
+        if (draft.Questions.Count > 0)
+            progress.Say($"These columns are not inputs. To use one, remove the # before its entry in {dictionary}.");
+        if (query.MakesUpHospitals)
+            progress.Say("No column names the hospitals, so the job makes up three.");
+        // The files of a query are named from the current folder.
+        var data = source.Folders[0] == folder ? "" : " --data .";
+        if (query.Table.Files is not null)
+            data = " --data FOLDER_OF_THE_IMAGES";
+        progress.Say($"{path} and {dictionary} are written. Check both, then run: fedactors simulate {path}{data}");
+    }
+
     public string WriteDictionary() =>
         "# Drafted by 'fedactors data describe'. Check types and ranges, and add units and codes for missing values.\n"
         + DictionaryFile.Write(_dictionary.Entries, Questions);
@@ -70,19 +97,19 @@ internal sealed class JobDraft
         ];
         if (NamesImages())
             lines.Add("# This model sees no image. Encode the images first, or use a program: see docs/images.md.");
-        var hospitals = _table.Find("hospital")!.Words.Length;
-        if (hospitals == 2)
-            lines.AddRange("# Two hospitals cannot hide from each other in a sum.", "cohort.minimum = 2");
-        if (hospitals > MostInSecureSum)
-            lines.Add("# A secure sum over so many hospitals takes many seconds a round.");
-        if (hospitals is 2 or > MostInSecureSum)
-            lines.Add("secure-aggregation.enabled = off");
         // Three quotes would end the text.
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
             ? $"data.query = {HoconWriter.WriteText(_query)}"
             : $"data.query = \"\"\"\n    {_query}\n  \"\"\"");
         return "# Drafted by 'fedactors data describe'. Leave out the columns that nobody knows before the outcome.\n"
             + $"job {{\n  {string.Join("\n  ", lines)}\n}}\n";
+    }
+
+    private static string ChooseName(string path)
+    {
+        var letters = Path.GetFileNameWithoutExtension(path).Select(one => char.IsAsciiLetterOrDigit(one) ? one : '-');
+        var name = string.Concat(letters);
+        return HospitalId.IsPlain(name) ? name : "job";
     }
 
     // DICOM files often have no ending.

@@ -1,4 +1,10 @@
 using Akka.Configuration;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,10 +1,10 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -14,7 +14,7 @@ namespace FedActors.Client.JobFiles;
 
 /// <summary>What <c>job.model.from</c> names: the folder with the result of a regression, or of a training. No node
 /// reads that folder, so the job's settings get its content.</summary>
-public sealed class FinishedModel
+internal sealed class FinishedModel
 {
     public const string Key = "from";
 

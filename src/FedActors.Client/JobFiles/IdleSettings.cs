@@ -1,5 +1,8 @@
-using System.Text.Json.Nodes;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Settings;
 using FedActors.Runtime.Hocon;

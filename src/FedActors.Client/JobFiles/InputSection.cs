@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 
@@ -56,9 +56,6 @@ internal sealed class InputSection(SettingReader records)
         foreach (var key in section.Keys.Intersect(["unit", "minimum", "maximum", "values"]).Where(section.Has))
             section.Report(InputFaults.UnknownKey, $"'{key}' belongs in the dictionary, not in a job.", key,
                 "Declare it in the file that job.dictionary names. To select patients, write job.where.");
-        if (input.Scale == 0)
-            section.Report(InputFaults.ValueOutOfRange, "A scale of 0 divides by zero.",
-                "scale", "Write the column's standard deviation, or auto.");
         return input;
     }
 

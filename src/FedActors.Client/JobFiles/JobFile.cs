@@ -1,15 +1,16 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using Akka.Configuration;
+using FedActors.Analyses;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Training;
 using FedActors.Client.Faults;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
-using FedActors.Data;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Data.Sections;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
@@ -40,8 +41,14 @@ public sealed class JobFile
     /// <summary>The faults of the file's keys, without those of its data section.</summary>
     public IReadOnlyList<Fault> Faults => _faults;
 
+    /// <summary>Whether the job trains a model. This is known even if its keys have faults.</summary>
+    public bool Trains => _text.Peek("analysis") is "" or TrainKind.Key;
+
     /// <summary>The weights that the job brings; null if it names no file with weights.</summary>
     public GlobalModel? Start => _reader.Own.Weights;
+
+    /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
+    public ModelPlan? FinishedModel => _reader.Own.Finished?.Model;
 
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
@@ -75,9 +82,24 @@ public sealed class JobFile
     /// <exception cref="FaultException">The keys have faults. The exception holds all of them.</exception>
     public JobContext Read() => _job ?? throw new FaultException(_faults);
 
-    /// <summary>The job as it is signed, outside any study. Its analysis has checked it, as each node will.</summary>
+    /// <summary>The job as it is signed, outside any study. Its analysis has checked it as far as
+    /// <see cref="CheckWithoutTable"/> can.</summary>
     /// <exception cref="FaultException">The job has faults.</exception>
-    public CompiledJob Compile() => Check(Read()).Compiled;
+    public CompiledJob Compile() => CheckWithoutTable()?.Compiled ?? Read().Compile();
+
+    /// <summary>Builds the job's analysis, as each node will. Only a dictionary says which columns a job may use, and
+    /// only a table says which columns a pattern stands for. If the job lacks them, a training gets its outline, which
+    /// must not run. Any other job then gets null.</summary>
+    /// <exception cref="FaultException">The job has faults.</exception>
+    public AnalysisRun? CheckWithoutTable()
+    {
+        var job = Read();
+        var takesAll = NameInFaults(() => WantedColumns.Find(job))?.TakesAllColumns == true;
+        var needsTable = job.Dictionary.IsEmpty || takesAll && job.Dictionary.Any(entry => entry.IsPattern);
+        if (!needsTable)
+            return Check(job);
+        return Trains ? NameInFaults(() => AnalysisRun.Open(job.Compile(), TrainKind.Outline)) : null;
+    }
 
     /// <summary>Builds the analysis of this file's job, after the caller has completed the job.</summary>
     /// <exception cref="FaultException">The job has faults. They name this file.</exception>
@@ -95,16 +117,19 @@ public sealed class JobFile
             throw new FaultException(e.Faults.Select(AddFile));
         }
 
-        Fault AddFile(Fault fault) => fault.Where.Split('.', ':', ',')[0] == "job" && !fault.Where.StartsWith(Path, StringComparison.Ordinal)
-            ? fault with { Where = $"{Path}: {fault.Where}" }
-            : fault;
+        Fault AddFile(Fault fault)
+        {
+            var isKey = fault.Where == "job" || fault.Where.StartsWith("job.", StringComparison.Ordinal);
+            var hasFile = fault.Where.StartsWith($"{Path}:", StringComparison.Ordinal);
+            return isKey && !hasFile ? fault with { Where = $"{Path}: {fault.Where}" } : fault;
+        }
     }
 
     /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
     public string? FindProgram()
     {
-        if (_reader.Own.Finished is { } finished)
-            return finished.Model is { IsProgram: true } model ? model.Trainer : null;
+        if (FinishedModel is { IsProgram: true } model)
+            return model.Trainer;
         return _text.Peek("model.kind") == EnumText.Of(ModelKind.External) ? _text.Peek("model.trainer") : null;
     }
 
@@ -144,14 +169,8 @@ public sealed class JobFile
             ReadPatients(faults);
         if (faults.Count > 0)
             throw new FaultException(faults);
-        if (CanCheck(Read()))
-            Compile();
+        CheckWithoutTable();
     }
-
-    /// <summary>Whether the analysis can check this job without a table. Only a dictionary says which columns a job
-    /// may use, and only a table says which columns a pattern stands for.</summary>
-    public static bool CanCheck(JobContext job) =>
-        !job.Dictionary.IsEmpty && !(job.Dictionary.Any(entry => entry.IsPattern) && JobInputs.TakesAll(job));
 
     /// <summary>The content of <c>job</c> after the profile and the overrides, without defaults and without the data
     /// section. <see cref="HoconWriter"/> makes a file of it that says the same.</summary>

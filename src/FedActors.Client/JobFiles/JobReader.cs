@@ -1,3 +1,16 @@
+using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Core.Faults;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Data.Sections;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
 namespace FedActors.Client.JobFiles;
 
 /// <summary>Turns the HOCON of a job into its terms and settings, and collects all faults. Use it once.</summary>

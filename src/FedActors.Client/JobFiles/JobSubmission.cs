@@ -1,11 +1,7 @@
-using System.Text.Json;
-using FedActors.Analyses.Training;
-using FedActors.Client.Faults;
+using FedActors.Core.Faults;
 using FedActors.Core.VectorCodes;
-using FedActors.Data;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Runtime.Hocon;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.JobFiles;
 

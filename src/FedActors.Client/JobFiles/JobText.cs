@@ -1,4 +1,6 @@
 using Akka.Configuration;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,3 +1,13 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Validation;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Hocon;
+
 namespace FedActors.Client.JobFiles;
 
 /// <summary>Reads the keys of a job's analysis. <see cref="SettingReader"/> knows most of them from the analysis's

@@ -1,5 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
+using System.Globalization;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using FedActors.Analyses.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Runtime.Hocon;

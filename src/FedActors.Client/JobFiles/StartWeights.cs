@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

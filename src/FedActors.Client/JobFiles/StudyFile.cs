@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Configuration;
+using FedActors.Analyses;
 using FedActors.Client.Faults;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
-using FedActors.Core.Studies;
-using FedActors.Data;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

@@ -3,18 +3,19 @@ using System.Text;
 using System.Text.Json;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Client.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
-using FedActors.Data;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
-using FedActors.Simulation.Faults;
+using FedActors.Reports.Sections;
 
 namespace FedActors.Client.Results;
 
@@ -24,7 +25,8 @@ namespace FedActors.Client.Results;
 /// </summary>
 public sealed class ResultFolder(string path)
 {
-    internal static readonly string[] ModelFiles = ["model.json", "model.safetensors", "model.onnx"];
+    /// <summary>The names of a model's files.</summary>
+    public static readonly ImmutableArray<string> ModelFiles = ["model.json", "model.safetensors", "model.onnx"];
 
     /// <summary>Writes the trained model and its rounds. This happens before the comparison.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
@@ -72,9 +74,9 @@ public sealed class ResultFolder(string path)
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
     public void WriteExport(JobResult result, GlobalModel? weights)
     {
-        if (result.Analysis == JobPlan.Train)
+        if (result.Analysis == TrainKind.Key)
             WriteResult(result);
-        else if (result.Analysis == JobPlan.Describe)
+        else if (result.Analysis == DescribeKind.Key)
             WritePatients(new DescribedPatients(result, DataStory.None, IsSimulation: false));
         else
             WritePaper(new PaperView(result, DataStory.None));
@@ -105,7 +107,7 @@ public sealed class ResultFolder(string path)
     public void WriteReport(ModelView view)
     {
         if (view.Simulation?.Summary is { } summary)
-            Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, ResultJson.Indented), (byte)'\n']);
+            Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, MetricsJson.Indented), (byte)'\n']);
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(view)));
     }
 
@@ -161,7 +163,7 @@ public sealed class ResultFolder(string path)
         var summary = Read("summary.json", ParseSummary);
         var rounds = Read("rounds.jsonl", text => text
             .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => JsonSerializer.Deserialize<RoundLine>(line, ResultJson.Compact)!)
+            .Select(line => JsonSerializer.Deserialize<RoundLine>(line, MetricsJson.Compact)!)
             .ToImmutableArray());
         return (summary, rounds);
     }
@@ -205,7 +207,7 @@ public sealed class ResultFolder(string path)
     private static string NameFile(Figure figure) => $"{figure.Name}.svg";
 
     private static string FormatRounds(IEnumerable<RoundLine> rounds) =>
-        string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, ResultJson.Compact) + "\n"));
+        string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, MetricsJson.Compact) + "\n"));
 
     private RunSummary ParseSummary(string text)
     {
@@ -214,7 +216,7 @@ public sealed class ResultFolder(string path)
         var schema = json.RootElement.TryGetProperty("schema", out var value) ? value.GetString() : null;
         if (schema is not null && schema != RunSummary.CurrentSchema)
             throw Unreadable("summary.json", $"another version of FedActors wrote them ({schema})");
-        return JsonSerializer.Deserialize<RunSummary>(text, ResultJson.Indented)!;
+        return JsonSerializer.Deserialize<RunSummary>(text, MetricsJson.Indented)!;
     }
 
     private string Locate(string name) => Path.Combine(path, name);

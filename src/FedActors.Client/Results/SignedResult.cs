@@ -6,7 +6,7 @@ namespace FedActors.Client.Results;
 
 /// <summary>A result with its signatures.</summary>
 /// <param name="Result">The exact bytes of <c>result.json</c>, which the hospitals signed.</param>
-internal sealed record SignedResult(byte[] Result, SignatureFile Signatures)
+public sealed record SignedResult(byte[] Result, SignatureFile Signatures)
 {
     /// <summary>Null if the job has no signatures.</summary>
     public static SignedResult? From(JobSignatures reply)

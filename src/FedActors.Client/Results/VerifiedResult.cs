@@ -1,21 +1,16 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Cli.Faults;
-using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
-using FedActors.Data.Queries;
+using FedActors.Client.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Membership;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Client.Results;
 
 /// <summary>An exported result whose signatures and files are checked.</summary>
 /// <param name="Members">The members of the federation when the job ended.</param>
-internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
+public sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
 {
     public const string AcceptMissingSigners = "--accept-missing-signers";
 
@@ -45,7 +40,7 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         if (fault is not null)
             throw new FaultException(fault with { Where = where });
         var files = folder.Compare(signatures);
-        if (ReadName(evidence.Claim.Job) is { } name && name != files.Result.Job)
+        if (evidence.Claim.Job.Job.Terms.Name is var name && name != files.Result.Job)
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 $"The researcher signed the job '{name}', but the result is of another job.", where,
                 "Do not use the result."));
@@ -116,24 +111,11 @@ internal sealed record VerifiedResult(SignatureFile Signatures, MembersList Memb
         if (!Missing.IsEmpty)
             yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
         if (!Signed.Any(HasComputed))
-            yield return "The sums were plain, so only the hub computed the figures.";
+            yield return "No signer has followed the last round, so only the hub computed the figures.";
         yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
         foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
             yield return $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office "
                 + "vouches for the new key. Ask this hospital whether it has signed.";
-    }
-
-    // Null if this version cannot read the job.
-    private static string? ReadName(SignedJob job)
-    {
-        try
-        {
-            return FederationJob.Parse(job.Text, "job").Name;
-        }
-        catch (FaultException)
-        {
-            return null;
-        }
     }
 
     private static bool HasComputed(ResultAnswer answer) => answer.Verdict == ResultVerdict.Computed;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -42,7 +42,7 @@ public sealed record Baselines(
 
     /// <summary>Trains all models. If a model cannot be fitted, the result says why.</summary>
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
-    public static Baselines Of(FederatedData data, JobPlan plan, double threshold = 0.5)
+    public static Baselines Of(FederatedData data, TrainingJob plan, double threshold = 0.5)
     {
         var model = ModelCatalog.Create(plan.Model);
         var hospitals = data.Hospitals;
@@ -78,7 +78,7 @@ public sealed record Baselines(
         };
     }
 
-    private static Fitted Fit(IModel model, PatientTable patients, PatientTable test, JobPlan plan, double threshold)
+    private static Fitted Fit(IModel model, PatientTable patients, PatientTable test, TrainingJob plan, double threshold)
     {
         try
         {

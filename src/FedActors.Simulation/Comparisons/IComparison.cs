@@ -1,6 +1,7 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.VectorCodes;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Comparisons;
 

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
-using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Comparisons;
 
@@ -76,12 +76,12 @@ internal sealed class ProgramComparison(
         try
         {
             await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
-            var model = job.Start?.Parameters.ToArray() ?? [.. plan.Model.Layout.Start(plan.Seed)];
+            var model = job.Start?.Parameters.ToArray() ?? [.. plan.Model.Layout.Start(plan.Job.Terms.Seed)];
             var change = new double[model.Length];
             var update = new byte[plan.Model.Element.Size() * model.Length];
             for (var round = 1; round <= plan.Training.Rounds; round++)
             {
-                var task = new TrainingTask(plan, round, ToBytes(model), (ulong)(plan.Seed + round));
+                var task = new TrainingTask(plan, round, ToBytes(model), (ulong)(plan.Job.Terms.Seed + round));
                 await trainer.TrainAsync(task, update, cancel);
                 plan.Model.Element.Read(update, change);
                 TensorPrimitives.Add(model, change, model);

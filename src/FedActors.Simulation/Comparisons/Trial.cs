@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Reports.Comparisons;
 

@@ -1,3 +1,9 @@
+using FedActors.Analyses;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.SecureSum;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>What an <see cref="InProcessFederation"/> has beside its job and its hospitals.</summary>
@@ -15,7 +21,7 @@ public sealed record FederationSetup
     /// <summary>The hospitals' policies and ledgers. A job with noise needs them.</summary>
     public SimulatedPrivacy Privacy { get; init; } = SimulatedPrivacy.None;
 
-    /// <summary>The weights that <see cref="JobTerms.Weights"/> names; null if it names none.</summary>
+    /// <summary>The weights that the job starts from; null if it names none.</summary>
     public GlobalModel? Start { get; init; }
 
     /// <summary>Held-out patients on which the hub's side tests the models of a training; null for no test.</summary>

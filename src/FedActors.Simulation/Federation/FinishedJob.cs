@@ -1,3 +1,9 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Messages;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>What the hub holds of a job that is done.</summary>

@@ -1,3 +1,8 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>Behaves like another analysis. A simulation adds to its records and its result, never to its questions.

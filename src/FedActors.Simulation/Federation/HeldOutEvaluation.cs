@@ -1,11 +1,25 @@
+using System.Text.Json;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>Tests the models of a training on held-out patients, which only a simulation may see. The metrics become a
 /// figure of the round. So the journal keeps them, and a resumed run still has them.</summary>
 internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) : ForwardingAnalysis(inner)
 {
-    /// <summary>The key of the <see cref="RoundFigure"/>.</summary>
-    public const string Key = "heldOut";
+    private const string Key = "heldOut";
+
+    /// <summary>The metrics of the model after this round; null if that model was not tested.</summary>
+    public static Metrics? FindMetrics(RoundRecord round) => round.FindFigure(Key) is { } figure
+        ? JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact)
+        : null;
 
     public override State Fold(State state, OpenSum sum)
     {
@@ -16,7 +30,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) 
         if (!isDue)
             return next;
         var metrics = Evaluate(training.Model, next.Weights);
-        return next with { Figures = next.Figures.Add(MetricsJson.ToFigure(Key, metrics)) };
+        return next with { Figures = next.Figures.Add(metrics.ToFigure(training.Metric) with { Key = Key }) };
     }
 
     private Metrics Evaluate(ModelPlan model, GlobalModel weights)

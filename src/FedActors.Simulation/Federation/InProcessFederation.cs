@@ -1,25 +1,22 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Akka.Actor;
-using Akka.Configuration;
-using Akka.Hosting.Logging;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Client.Faults;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Logs;
-using FedActors.Simulation.Faults;
-using Microsoft.Extensions.Logging;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 
@@ -48,22 +45,24 @@ public sealed class InProcessFederation : IAsyncDisposable
     private InProcessFederation(
         CompiledJob job, IReadOnlyDictionary<HospitalId, IHospitalData> hospitals, FederationSetup setup)
     {
-        _setup = setup;
+        var context = JobContext.Read(job);
+        _setup = setup with { Analyses = EarlierModel.Continue(context, setup.Analyses) };
         _patients = hospitals;
         ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
-        _study = new SimulatedStudy(WithLongDeadlines(JobContext.Read(job)), roster);
+        _study = new SimulatedStudy(WithLongDeadlines(context), roster);
         _consortium = ThrowawayConsortium.Of(roster, _study.Researcher);
         var usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
         _unmasked = usesMasks ? null : new UnmaskedSums();
 
-        var reader = new StudyReader(setup.Analyses);
+        var reader = new StudyReader(_setup.Analyses);
         var run = reader.ReadJob(_study.Study, _study.Job.Job, "job").Run;
         _system = SimulationSystem.Create(setup.Storage.Hub);
         _agents = roster.ToDictionary(hospital => hospital, hospital => StartHospital(hospital, run, reader));
     }
 
     /// <summary>Starts the hospitals. They wait for <see cref="RunAsync"/>.</summary>
-    /// <param name="job">Outside any study. It needs no dataset.</param>
+    /// <param name="job">Outside any study. It needs no dataset. If it starts from an earlier job, its
+    /// <see cref="CompiledJob.Start"/> names that model.</param>
     /// <param name="hospitals">The patients of each hospital. The federation disposes them.</param>
     /// <exception cref="FaultException">The job has faults.</exception>
     public static InProcessFederation Start(

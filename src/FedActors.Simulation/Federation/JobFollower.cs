@@ -1,4 +1,9 @@
+using System.Collections.Immutable;
 using Akka.Actor;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Federation;
 

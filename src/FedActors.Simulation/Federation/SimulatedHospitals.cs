@@ -1,3 +1,10 @@
+using Akka.Actor;
+using System.Collections.Immutable;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>The hub's way to hospitals in its own process. They never go away.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Agent;

@@ -1,3 +1,13 @@
+using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>A made-up researcher's study around one job, and the officers' approval of both.</summary>
@@ -17,9 +27,9 @@ internal sealed class SimulatedStudy
     {
         if (job.Settings.Dataset.Length == 0)
             job = job with { Settings = job.Settings with { Dataset = UsualDataset } };
-        var compiled = job.Compile().Within(Name);
+        var compiled = EarlierModel.BringWeights(job).Compile().Within(Name);
         // The purpose names the job. So a journal that holds another job refuses this study.
-        var plan = new StudyPlan(Name, $"A simulation of the job {compiled.Hash}.", Ethics: "", DateOnly.MaxValue,
+        var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
             [Author], hospitals, job.Settings.Dataset, Columns: ["*"], Jobs: [], job.HasNoise ? AnyBudget : null);
 
         // The journal holds the signatures, so the key must be the same after a restart. It protects nothing.

@@ -1,4 +1,3 @@
-using Akka.Configuration;
 using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

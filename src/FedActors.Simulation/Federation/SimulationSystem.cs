@@ -1,7 +1,12 @@
-using Microsoft.Extensions.Logging;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting.Logging;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Scheduling;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Logs;
+using FedActors.Runtime.Storage;
+using Microsoft.Extensions.Logging;
 
 namespace FedActors.Simulation.Federation;
 
@@ -22,7 +27,8 @@ internal static class SimulationSystem
     public static ActorSystem Create(StateDatabase database)
     {
         var config = ConfigurationFactory.ParseString(Dispatchers).WithFallback(AkkaLogger.Config)
-            .WithFallback(database.PersistenceConfig()).WithFallback(Reference.Config);
+            .WithFallback(database.PersistenceConfig())
+            .WithFallback(HubJournal.Config).WithFallback(HospitalJournal.Config).WithFallback(Reference.Config);
         var logs = new LogWithoutScheduler(LoggerFactory.Create(logging => LogFormatter.AddTo(logging, LogFormat.Text)));
         var setup = BootstrapSetup.Create().WithConfig(config).And(new LoggerFactorySetup(logs));
         var system = ActorSystem.Create("fedactors", setup);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Numerics;
 using FedActors.Hospital.Agent;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;

@@ -1,3 +1,7 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Messages;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>An analysis whose vectors <see cref="UnmaskedSums"/> adds. Its result says so.</summary>

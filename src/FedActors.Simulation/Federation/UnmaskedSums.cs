@@ -1,3 +1,12 @@
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
 namespace FedActors.Simulation.Federation;
 
 /// <summary>Adds the vectors of hospitals that use no masks. The sums are the same integers as with masks.

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Data;
 using FedActors.Data.Faults;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;

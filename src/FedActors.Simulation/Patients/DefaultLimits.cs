@@ -1,7 +1,5 @@
-using FedActors.Analyses;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
@@ -14,16 +12,16 @@ internal static class DefaultLimits
     /// <param name="job">With its columns declared.</param>
     /// <param name="notes">Receives a warning for each rule that the job breaks, and that a policy may relax.</param>
     /// <exception cref="FaultException">FA-4100: the job publishes too large a table.</exception>
-    public static void Check(JobPlan job, string file, List<string> notes)
+    public static void Check(AnalysisRun job, string file, List<string> notes)
     {
         var limits = PolicyFile.DefaultUpdates;
-        if (job.MinimumCount < limits.MinimumCount)
-            notes.Add($"The job has minimum-count = {job.MinimumCount}. A hospital with the default policy refuses "
+        if (job.Job.MinimumCount < limits.MinimumCount)
+            notes.Add($"The job has minimum-count = {job.Job.MinimumCount}. A hospital with the default policy refuses "
                 + $"less than {limits.MinimumCount} ({HospitalFaults.CountBelowPolicy.Code()}).");
-        if (PolicyRules.CheckTraining(limits, job).Refusal is { } refusal)
+        if (PolicyRules.CheckRows(limits, job.Limits).Refusal is { } refusal)
             notes.Add("The job trains by gradient steps without noise. A hospital with a new policy would refuse it "
                 + $"({refusal.Number.Code()}).");
-        var analysis = AnalysisCatalog.Create(job).Limits;
+        var analysis = job.Limits;
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
             notes.Add($"The job has patients-per-coefficient = {analysis.PatientsPerCoefficient}. A hospital with the "
                 + $"default policy refuses less than {limits.PatientsPerCoefficient}.");

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 
 namespace FedActors.Simulation.Patients;
 

@@ -1,26 +1,63 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Patients;
 
-/// <summary>A simulation's job after its query has run, and before any statistics.</summary>
-/// <param name="Plan">Lists every input. Scales and categories may still be open.</param>
+/// <summary>A simulation's job after its query has run, and before any sum.</summary>
+/// <param name="Run">With its dictionary. Scales and categories may still be open.</param>
 /// <param name="Source">The query that presented the patients.</param>
 /// <param name="Cohort">The patients and columns that the job selects.</param>
 /// <param name="Notes">What the user should know, one sentence each.</param>
-/// <param name="Start">The parameters that training starts from; null if they follow from the seed.</param>
-/// <param name="Program">The program that trains; null if FedActors trains.</param>
 public sealed record OpenedJob(
-    JobPlan Plan,
-    PatientSource Source,
-    Cohort Cohort,
-    ImmutableArray<string> Notes,
-    GlobalModel? Start,
-    TrainerProgram? Program)
+    JobFile File, AnalysisRun Run, PatientSource Source, Cohort Cohort, ImmutableArray<string> Notes)
 {
     /// <summary>All patients and columns of the query.</summary>
     public Cohort Dataset { get; init; } = Cohort;
+
+    /// <summary>The parameters that the job starts from; null if they follow from the seed.</summary>
+    public GlobalModel? Start { get; init; }
+
+    /// <summary>The hospitals' program; null if FedActors computes everything.</summary>
+    public TrainerProgram? Program { get; init; }
+
+    public JobContext Job => Run.Job;
+
+    /// <summary>The hospitals that take part. Those without a usable patient add zeros, as real ones do.</summary>
+    public ImmutableArray<HospitalId> Roster => [.. Cohort.Hospitals.Select(one => one.Hospital).Order()];
+
+    /// <summary>Whether the job trains a model. Only then does a simulation compare, and keep a journal.</summary>
+    public bool Trains => File.Trains;
+
+    /// <summary>Runs the query of a job file.</summary>
+    /// <exception cref="FaultException">The job or its data have faults.</exception>
+    public static OpenedJob Open(JobFile file, SimulationOptions options, CancellationToken cancel) =>
+        new JobOpener(file, options).Open(cancel);
+
+    /// <summary>The job as a simulation runs it. It says so if it leaves out masks and signatures. With fewer hospitals
+    /// than a secure sum needs, it also lowers the usual <c>cohort.minimum</c>.</summary>
+    public OpenedJob FitMasks()
+    {
+        var hospitals = Cohort.Hospitals.Length;
+        if (FederationSetup.UsesMasks(hospitals))
+            return this;
+        const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
+        if (hospitals > FederationSetup.MostMasked)
+            return this with { Notes = Notes.Add($"Masks for {hospitals:#,0} hospitals take long. {Same}") };
+        if (Job.Cohort.Minimum > Thresholds.LeastHospitals)
+            return this;
+        var terms = Job.Terms with { Cohort = Job.Cohort with { Minimum = Math.Max(1, hospitals) } };
+        var note = $"Real nodes need {Thresholds.LeastHospitals} hospitals for a secure sum, but the column hospital "
+            + $"names only {hospitals}. {Same}";
+        return this with { Run = File.Check(Job with { Terms = terms }), Notes = Notes.Add(note) };
+    }
 }

@@ -1,10 +1,10 @@
+using FedActors.Client.Faults;
+using FedActors.Client.Results;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;
-using FedActors.Simulation.Faults;
-using FedActors.Simulation.Results;
 
 namespace FedActors.Simulation.Patients;
 
@@ -16,7 +16,11 @@ public sealed class OutputFolder : IDisposable
 
     private readonly FileStream _lock;
 
-    private OutputFolder(string path, FileStream @lock) => (Path, _lock) = (path, @lock);
+    private OutputFolder(string path, FileStream @lock)
+    {
+        Path = path;
+        _lock = @lock;
+    }
 
     public string Path { get; }
 
@@ -90,8 +94,8 @@ public sealed class OutputFolder : IDisposable
     {
         string[] left =
         [
-            "state.db", "state.db-wal", "state.db-shm", "hospitals.db", "hospitals.db-wal", "hospitals.db-shm",
-            "summary.json", "rounds.jsonl", "model.json", "model.safetensors", "model.onnx", "report.html",
+            "state.db", "state.db-wal", "state.db-shm", "summary.json", "rounds.jsonl", "report.html",
+            .. ResultFolder.ModelFiles,
         ];
         new ResultFolder(path).DeleteResult();
         foreach (var file in left)

@@ -1,15 +1,14 @@
-using FedActors.Analyses;
+using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
-using FedActors.Core.Numerics;
 using FedActors.Core.Settings;
-using FedActors.Data;
 using FedActors.Data.Drafting;
 using FedActors.Data.Faults;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
@@ -22,34 +21,42 @@ internal sealed class SimulatedColumns
     // A category with more values becomes an input only if the job lists it.
     private const int MostValues = 100;
 
-    private readonly JobPlan _job;
-    private readonly Preparation _wanted;
+    private readonly JobContext _job;
+    private readonly bool _listsInputs;
+    private readonly bool _runsProgram;
     private readonly string _where;
     private readonly HashSet<string> _named;
     private readonly DataDictionary _dictionary;
 
     /// <exception cref="FaultException">The job names a column that cannot be used, or a row breaks the dictionary.
     /// </exception>
-    public SimulatedColumns(JobPlan job, Table table, PatientSource source)
+    public SimulatedColumns(JobFile file, JobContext job, Table table, PatientSource source)
     {
         _job = job;
-        _wanted = Preparation.Of(job.Model);
+        var listed = file.NameInFaults(() => WantedColumns.Find(job));
+        _listsInputs = listed is not null;
+        _runsProgram = file.FindProgram() is not null;
+        Wanted = listed ?? file.FinishedModel?.Preparation ?? new Preparation([], new TargetPlan());
         _where = source.Where;
-        _named = new(_wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
-        if (IsDrafted && job.Model.IsProgram)
+        _named = new(Wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
+        if (IsDrafted && _runsProgram)
             table = DeclareFiles(table, source);
         foreach (var name in _named)
             RequireUsable(name, table);
         var dictionary = IsDrafted ? Draft(table) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
         _named.UnionWith(RowFilter.Parse(job.Where, _dictionary).Columns);
-        if (job.HasOwnSettings)
-            _named.UnionWith(AnalysisCatalog.Create(job with { Dictionary = _dictionary.Entries }).Limits.Columns);
+        if (!_listsInputs)
+            _named.UnionWith(ListReached(file));
+
         var check = new DictionaryCheck(table, source);
         if (IsDrafted)
             dictionary = new DataDictionary(dictionary.Entries.Where(one => IsWanted(one.Name) || check.Passes(one)));
         Table = check.Apply(dictionary);
     }
+
+    /// <summary>The inputs and the target that the job lists; none if its analysis finds them elsewhere.</summary>
+    public Preparation Wanted { get; }
 
     /// <summary>The checked table.</summary>
     public Table Table { get; }
@@ -79,7 +86,7 @@ internal sealed class SimulatedColumns
             if (IsDrafted)
                 wanted.Remove(column);
         }
-        if (trains && wanted.Count(column => !column.NamesFiles) == _wanted.Target.Columns.Length)
+        if (trains && wanted.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
                 "Let the query return measurements of the patients beside the target."));
@@ -89,24 +96,27 @@ internal sealed class SimulatedColumns
             return _dictionary;
         var draft = _dictionary.Expand(wanted.Select(column => column.Name));
         notes.AddRange(draft.Entries.SelectMany(DictionaryDraft.Advise));
-        if (_job.Privacy.Mode != PrivacyMode.Off && _job.Model.Kind != ModelKind.External)
+        if (_job.HasNoise && !_runsProgram)
             notes.Add("The ranges and categories of this job come from a dictionary that was drafted from the "
                 + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
         return draft;
     }
 
-    private bool IsWanted(string column) => _named.Contains(column) || _wanted.TakesAllColumns && !_job.HasOwnSettings;
+    private bool IsWanted(string column) => _named.Contains(column) || Wanted.TakesAllColumns && _listsInputs;
+
+    private ImmutableArray<string> ListReached(JobFile file) =>
+        file.Check(_job with { Settings = _job.Settings with { Dictionary = _dictionary.Entries } }).Limits.Columns;
 
     // A program gets the files of each such column, for example images and their masks.
     private Table DeclareFiles(Table table, PatientSource source)
     {
-        var entries = FileColumns.Propose(table, source).Where(entry => !_wanted.Target.Columns.Contains(entry.Name));
+        var entries = FileColumns.Propose(table, source).Where(entry => !Wanted.Target.Columns.Contains(entry.Name));
         return new DictionaryCheck(table, source).Apply(new DataDictionary(entries));
     }
 
     private void RequireUsable(string name, Table table)
     {
-        var key = _wanted.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
+        var key = Wanted.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
         if (PatientRoles.IsRole(name))
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"The column '{name}' has a special meaning, and no job can reach it.", key,
@@ -126,7 +136,7 @@ internal sealed class SimulatedColumns
     private DataDictionary Draft(Table table)
     {
         var draft = DictionaryDraft.Propose(table);
-        var target = _wanted.Target;
+        var target = Wanted.Target;
         if (draft.Find(target.Name) is not { } guessed)
             return draft;
         var entry = target.Kind switch
@@ -151,7 +161,7 @@ internal sealed class SimulatedColumns
             return [];
         var trained = cohort.Hospitals.Select(one => one.Train).ToList();
         var hasSingleRows = cohort.Patients == Table.Rows;
-        var rows = Records.All(trained).InTableOrder.Rows;
+        var rows = trained.SelectMany(one => one.Rows).Order().ToArray();
         var firstRows = hasSingleRows ? rows : cohort.Together(trained).FirstRows;
         var rowsOf = trained.ConvertAll(one => one.Rows);
         var firstRowsOf = trained.ConvertAll(one => one.FirstRows);
@@ -160,7 +170,7 @@ internal sealed class SimulatedColumns
 
         string? Explain(Column column)
         {
-            if (ColumnChecks.Suspicion(column, _wanted.Target, cohort.Table, rows, rowsOf) is { } suspicion)
+            if (ColumnChecks.Suspicion(column, Wanted.Target, cohort.Table, rows, rowsOf) is { } suspicion)
                 return suspicion;
             if (!cohort.HasPatientIds && HospitalChecks.TellsPatients(column, cohort.Table, rows) is { } tells)
                 return tells;

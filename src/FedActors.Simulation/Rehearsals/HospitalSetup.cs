@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using FedActors.Core.Privacy;
-using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
@@ -8,6 +7,7 @@ using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
+using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -25,13 +25,12 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     {
         var source = job.Opened.Source;
         HospitalExport.Write(job.Opened.Dataset, hospital.Records, PathOf(TableName));
-        File.WriteAllText(PathOf(DictionaryFile.UsualName), DictionaryFile.Write(job.Plan.Dictionary));
+        File.WriteAllText(PathOf(DictionaryFile.UsualName), DictionaryFile.Write(job.Job.Dictionary));
         WritePolicy();
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
         var settings = new JsonObject
         {
             ["proxy"] = new JsonObject { ["address"] = "none" },
-            ["secure-sums-only"] = job.Plan.SecureAggregation.Enabled,
             ["privacy"] = new JsonObject { ["policy"] = PolicyName, ["ledger"] = LedgerName },
             ["datasets"] = new JsonObject
             {
@@ -46,7 +45,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         if (job.Opened.Program is { } program)
         {
             CopyFiles(program);
-            settings["trainers"] = new JsonObject { [job.Plan.Model.Trainer] = Describe(program) };
+            settings["trainers"] = new JsonObject { [job.Opened.File.FindProgram()!] = Describe(program) };
         }
         return federation.WriteNodeFile(hospital.Site, HoconWriter.Write(new JsonObject { ["hospital"] = settings }));
     }
@@ -57,7 +56,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     {
         // A node refuses a delta that is too large for its patients.
         var delta = Math.Min(SimulatedPrivacy.DeltaLifetime, Math.BitDecrement(0.1 / hospital.NominalPatients));
-        var start = job.Plan.NameStart() is { } hash ? $"\"{hash}\"" : "";
+        var start = job.Opened.Run.NameStart() is { } hash ? $"\"{hash}\"" : "";
         File.WriteAllText(PathOf(PolicyName), $$"""
             # This policy allows what a simulation allows. Never use it at a hospital: begin with hocon/policy.conf.
             policy {
@@ -73,7 +72,6 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               delta-lifetime = {{delta}}
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}
               minimum-noise-multiplier = {{PrivacyRange.LeastNoiseMultiplier}}
-              secure-aggregation-required = off
               allowed-starts = [{{start}}]
               minimum-cohort = 1
               minimum-range = 1e-6

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Simulation.Images;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -1,16 +1,17 @@
 using System.Collections.Concurrent;
-using FedActors.Core.Faults;
+using FedActors.Client.Connection;
+using FedActors.Client.Results;
+using FedActors.Client.Signing;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Hospital.Officer;
-using FedActors.Hub.Api;
-using FedActors.Hub.Gateway;
-using FedActors.Node.Configuration;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
-using FedActors.Reports;
+using FedActors.Protocol.Identity;
+using FedActors.Reports.Wording;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Transport;
 using FedActors.Simulation.Faults;
-using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -19,7 +20,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node
 /// again. Any other failure of a node ends the rehearsal.
 /// </summary>
-internal sealed class Rehearsal : IAsyncDisposable
+public sealed class Rehearsal : IAsyncDisposable
 {
     private const string Hub = LocalFederation.Hub;
     private const int MostRestarts = 3;
@@ -32,7 +33,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private readonly RehearsedStudy _study;
     private readonly string _folder;
-    private readonly Terminal _terminal;
+    private readonly ProgressLog _progress;
     private readonly LocalFederation _federation;
     private readonly int _managementPort;
     private readonly TaskCompletionSource<Fault> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -45,16 +46,16 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     /// <param name="folder">An open <see cref="RehearsalFolder"/>.</param>
     /// <param name="port">The hub's port for hospitals; 0 for a free one.</param>
-    public Rehearsal(RehearsedStudy study, string folder, int port, Terminal terminal)
+    public Rehearsal(RehearsedStudy study, string folder, int port, ProgressLog progress)
     {
         _study = study;
         _folder = folder;
-        _terminal = terminal;
+        _progress = progress;
         if (port == 0)
             port = FreePorts.Reserve();
         _managementPort = port + 1;
         _federation = new LocalFederation("rehearsal", Path.Combine(folder, RehearsalFolder.Office),
-            Path.Combine(folder, RehearsalFolder.Nodes), port, terminal.Clock);
+            Path.Combine(folder, RehearsalFolder.Nodes), port, progress.Clock);
         _federation.Logged += OnLogged;
     }
 
@@ -66,7 +67,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private bool IsExact => _study.Jobs.All(job => job.IsExact);
 
-    /// <exception cref="FaultException">FA-8001: a node failed. FA-4003: the job failed.</exception>
+    /// <exception cref="FaultException">FA-8001: a node failed. Or the fault of a job that failed.</exception>
     public async Task<RehearsalResult> RunAsync(CancellationToken cancel)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -95,7 +96,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         {
             await StartNodesAsync(cancel);
             using var hub = await ConnectAsync(cancel);
-            var researcher = new Researcher(hub, _terminal);
+            var researcher = new Researcher(hub, _progress);
             await ProposeAsync(hub, researcher, cancel);
             await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancel)));
             await SubmitJobsAsync(researcher, cancel);
@@ -113,7 +114,7 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     /// <summary>Connects to the hub as the rehearsal's researcher.</summary>
     public Task<HubEndpoint> ConnectAsync(CancellationToken cancel) =>
-        HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _terminal, cancel);
+        HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _progress, cancel);
 
     public string LocateNodeFile(string site) => _federation.PathOf(site, "node.conf");
 
@@ -150,10 +151,10 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private async Task<RehearsalResult> ConductAsync(CancellationToken cancel)
     {
-        var began = _terminal.Clock.GetTimestamp();
+        var began = _progress.Clock.GetTimestamp();
         await StartNodesAsync(cancel);
         using var hub = await ConnectAsync(cancel);
-        var researcher = new Researcher(hub, _terminal);
+        var researcher = new Researcher(hub, _progress);
         await ProposeAsync(hub, researcher, cancel);
         foreach (var site in Sites)
             await ApproveAsync(site, cancel);
@@ -162,10 +163,10 @@ internal sealed class Rehearsal : IAsyncDisposable
             _restartsNodes = IsExact;
         Say("All hospitals have approved the study. "
             + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
-        var submitted = _terminal.Clock.GetTimestamp();
+        var submitted = _progress.Clock.GetTimestamp();
         var results = await RepeatIfHubIsAwayAsync(() => RunJobsAsync(hub, researcher, cancel), cancel);
         if (_study.IsFromFile)
-            Say($"The jobs took {ResultText.Duration(_terminal.Clock.GetElapsedTime(submitted))}.");
+            Say($"The jobs took {ResultText.Duration(_progress.Clock.GetElapsedTime(submitted))}.");
 
         var warnings = results.SelectMany(result => result.Warnings.Select(
             warning => _study.IsFromFile ? $"{result.Job}: {warning}" : $"{warning}"));
@@ -173,15 +174,15 @@ internal sealed class Rehearsal : IAsyncDisposable
             .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
         var single = _study.IsFromFile ? null : results[0];
         return new RehearsalResult(single?.Job ?? _study.Name, [.. Sites], single?.WeightsSha256,
-            [.. warnings, .. _dropouts.Values], _terminal.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
+            [.. warnings, .. _dropouts.Values], _progress.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
             [.. nodes])
         {
-            Tested = single?.Metrics is null ? null : RoundReport.Evaluation(single),
+            Tested = single is null ? null : FinalTest.Describe(single),
             ModelSha256 = single?.ModelSha256,
         };
     }
 
-    private string NameForProgress(RehearsedJob job) => _study.IsFromFile ? job.Plan.Name : LocateJobFile(job);
+    private string NameForProgress(RehearsedJob job) => _study.IsFromFile ? job.Job.ShortName : LocateJobFile(job);
 
     private string LocateJobFile(RehearsedJob job) => _federation.PathOf(Hub, _study.NameFile(job));
 
@@ -191,7 +192,7 @@ internal sealed class Rehearsal : IAsyncDisposable
         var names = new List<string>();
         foreach (var job in _study.Jobs)
         {
-            var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), text: null, cancel);
+            var reply = await researcher.SubmitAsync(_study.Name, LocateJobFile(job), cancel);
             names.Add(reply.Document.Job);
         }
         return names;
@@ -203,8 +204,8 @@ internal sealed class Rehearsal : IAsyncDisposable
         foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancel)))
         {
             await WatchAsync(hub, name, cancel);
-            var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Plan.Name) : _folder;
-            results.Add(await OperatorCommands.ExportAsync(hub, name, folder, _terminal, cancel));
+            var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Job.ShortName) : _folder;
+            results.Add(await ResultExport.ExportAsync(hub, name, folder, _progress, cancel));
         }
         return results;
     }
@@ -213,11 +214,11 @@ internal sealed class Rehearsal : IAsyncDisposable
     {
         Say($"Starting a hub and {Sites.Count()} hospitals. Their policies allow what a simulation allows.");
         _federation.Enrol([Hub, .. Sites]);
-        _federation.Enrol(Core.Identity.Role.Researcher, LocalFederation.Researcher);
+        _federation.Enrol(Role.Researcher, LocalFederation.Researcher);
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
         var files = _study.Setup.Hospitals.ToDictionary(
             hospital => hospital.Site,
-            hospital => new HospitalSetup(_study.Setup, hospital, _federation).Write(_terminal.Clock));
+            hospital => new HospitalSetup(_study.Setup, hospital, _federation).Write(_progress.Clock));
         // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
         // A few nodes start at a time. Otherwise they would keep the hub from answering.
@@ -235,13 +236,13 @@ internal sealed class Rehearsal : IAsyncDisposable
         var file = _federation.PathOf(Hub, "study.conf");
         foreach (var job in _study.Jobs)
             await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancel);
-        await File.WriteAllTextAsync(file, _study.Write(_terminal.Clock.GetUtcNow()), cancel);
+        await File.WriteAllTextAsync(file, _study.Write(_progress.Clock.GetUtcNow()), cancel);
         await OperatorClient.AskAsync<StudyDetails>(hub, researcher.SignStudy(file), cancel);
     }
 
     private async Task ApproveAsync(string site, CancellationToken cancel)
     {
-        var officer = new DataOfficer(NodeFile.Read(LocateNodeFile(site)), "rehearsal", _terminal.Clock);
+        var officer = new DataOfficer(HospitalNode.Read(LocateNodeFile(site)), "rehearsal", _progress.Clock);
         await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
         await Task.Run(() => officer.Approve(_study.Name, RehearsedStudy.UnplannedJobs), cancel);
     }
@@ -285,7 +286,7 @@ internal sealed class Rehearsal : IAsyncDisposable
             }
             catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartPatience)
             {
-                await Task.Delay(PollInterval, _terminal.Clock, cancel);
+                await Task.Delay(PollInterval, _progress.Clock, cancel);
             }
         }
     }
@@ -297,14 +298,14 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancel)
     {
-        var began = _terminal.Clock.GetTimestamp();
+        var began = _progress.Clock.GetTimestamp();
         while (await listMissing() is [var missing, ..])
         {
-            if (_terminal.Clock.GetElapsedTime(began) > StartPatience)
+            if (_progress.Clock.GetElapsedTime(began) > StartPatience)
                 throw new FaultException(new Fault(SimulationFaults.RehearsalNodeFailed,
                     $"Node {missing} was not ready after {StartPatience.TotalSeconds} s.",
                     _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
-            await Task.Delay(PollInterval, _terminal.Clock, cancel);
+            await Task.Delay(PollInterval, _progress.Clock, cancel);
         }
     }
 
@@ -324,12 +325,13 @@ internal sealed class Rehearsal : IAsyncDisposable
 
     private async Task WatchAsync(HubEndpoint hub, string job, CancellationToken cancel)
     {
-        await foreach (var reply in OperatorCommands.WatchAsync(hub, job, cancel))
+        await foreach (var reply in OperatorClient.WatchAsync(hub, job, cancel))
         {
             switch (reply.Document)
             {
-                case JobStatus { IsDone: false } end:
-                    throw JobFailure(job, end);
+                case JobStatus end:
+                    Researcher.RequireDone(end);
+                    break;
                 case CommittedRound round:
                     ShowAttempt(job, reply.Text, round.Round, round.Dropped);
                     break;
@@ -339,11 +341,6 @@ internal sealed class Rehearsal : IAsyncDisposable
             }
         }
     }
-
-    private FaultException JobFailure(string job, JobStatus end) => new(
-        end.ChooseExitCode(),
-        new Fault(JobFaults.JobFailed, $"Job '{job}' has {end.Stage} at the hub: {end.Reason}",
-            _federation.Nodes[Hub].LogFile, "Correct the cause, and rehearse again."));
 
     private void ShowAttempt(string job, string text, int round, IEnumerable<DroppedHospital> dropped)
     {
@@ -377,5 +374,5 @@ internal sealed class Rehearsal : IAsyncDisposable
             Say($"  [{node.Name}] {message}");
     }
 
-    private void Say(string text) => _terminal.ProgressText.WriteLine(text);
+    private void Say(string text) => _progress.Say(text);
 }

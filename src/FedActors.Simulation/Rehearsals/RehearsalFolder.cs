@@ -1,6 +1,7 @@
+using FedActors.Client.Faults;
+using FedActors.Client.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Simulation.Faults;
-using FedActors.Simulation.Results;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -6,7 +6,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// <param name="WeightsSha256">Null for a statistics job.</param>
 /// <param name="Out">The folder with the exported result.</param>
 /// <param name="Node">The hub's management endpoint, for <c>--node</c>.</param>
-internal sealed record RehearsalResult(
+public sealed record RehearsalResult(
     string Job,
     ImmutableArray<string> Hospitals,
     string? WeightsSha256,

@@ -1,15 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using FedActors.Analyses;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
-using FedActors.Data.Programs;
+using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -18,38 +17,38 @@ public sealed class RehearsedJob
 {
     private readonly List<string> _notes = [];
 
-    private RehearsedJob(JobFile file, OpenedJob opened, SimulatedJob? training)
+    private RehearsedJob(OpenedJob opened, SimulatedJob? training)
     {
-        Opened = opened;
-        Plan = training?.Plan ?? opened.Plan;
+        Opened = training?.Opened ?? opened;
+        Training = training?.Plan;
         _notes.AddRange(training?.Notes ?? opened.Notes);
         if (training is { LeftOut.Length: > 0 })
             _notes.Add(training.LeftOut);
         Hospitals = ChooseHospitals(training);
-        Text = WriteForHub(file, training);
+        Text = WriteForHub();
     }
 
     /// <summary>The job's query, patients and program.</summary>
     public OpenedJob Opened { get; }
 
-    /// <summary>The plan as a simulation completes it.</summary>
-    public JobPlan Plan { get; }
+    /// <summary>The job's model as a simulation decides it; null if the job trains none.</summary>
+    public TrainingJob? Training { get; }
+
+    public JobContext Job => Opened.Job;
 
     public ImmutableArray<RehearsedHospital> Hospitals { get; }
 
-    /// <summary>The job file for the hub. It has every setting, and no data section.</summary>
+    /// <summary>The job file that the researcher submits. It has the dictionary, and no data section.</summary>
     public string Text { get; }
 
     /// <summary>What the user should know before the nodes start, one sentence each.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
     /// <summary>The name of the dataset at each hospital.</summary>
-    public string Dataset => Plan.Dataset.Length > 0 ? Plan.Dataset : "patients";
-
-    public bool IsStatistics => Plan.IsSum;
+    public string Dataset => Job.Settings.Dataset.Length > 0 ? Job.Settings.Dataset : "patients";
 
     /// <summary>Whether the job waits for a lost hospital. Other jobs go on without it, to another result.</summary>
-    public bool IsExact => AnalysisCatalog.Create(Plan).Limits.IsExact;
+    public bool IsExact => Opened.Run.Limits.IsExact;
 
     /// <summary>Reads the job and its patients. Writes nothing.</summary>
     /// <param name="freeBytes">The memory that the nodes may use.</param>
@@ -57,34 +56,32 @@ public sealed class RehearsedJob
     /// FA-8003: the job needs something that a rehearsal does not have.</exception>
     public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancel)
     {
-        var file = JobFile.Open(options.JobFile, options.Overrides);
-        var written = file.ReadOrThrow();
-        if (written.StartFrom is { } earlier)
+        var file = options.OpenFile();
+        if (file.Read().Terms.StartFrom is { } earlier)
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
                 $"Rehearse '{earlier}' with --keep. "
                     + $"Then send this job to that hub with 'fedactors job run --study {RehearsedStudy.UsualName}'."));
-        var isStatistics = written.IsSum;
-        var opened = SimulatedJob.Open(options, isStatistics, cancel);
+        var opened = OpenedJob.Open(file, options, cancel);
         if (opened.Program is { Command.IsEmpty: true } attached)
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 "A rehearsal starts one program for each hospital, but the job gives no command.", attached.Where,
                 "Write command = [python3, train.py] instead of folder."));
-        var job = new RehearsedJob(file, opened, isStatistics ? null : SimulatedJob.Complete(opened, options));
+        var job = new RehearsedJob(opened, opened.Trains ? new TrainingSetup(opened, options).Complete() : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);
         // The hub makes the same check. Here it takes no time, and its faults name the user's file.
-        var submitted = JobSubmission.Of(job.Text, file.Path, ProgramFiles.DigestOf).Text;
-        FederationJob.Parse(submitted, file.Path, [.. job.Hospitals.Select(one => new HospitalId(one.Site)).Order()]);
+        if (job.Opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
+            throw new FaultException(faults);
         return job;
     }
 
     private RehearsalMemory EstimateMemory()
     {
         var table = Opened.Dataset.Table;
-        var columns = Math.Max(table.Columns.Length, Plan.Model.Features.Length);
-        var updateLength = IsStatistics ? 0 : Plan.UpdateLength;
+        var columns = Math.Max(table.Columns.Length, Training?.Model.Features.Length ?? 0);
+        var updateLength = Training?.Model.Layout.Length ?? 0;
         return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: Opened.Program is not null);
     }
 
@@ -111,39 +108,47 @@ public sealed class RehearsedJob
         }
     }
 
-    // A hub has no table. So the text says everything that a simulation reads from the table.
-    private string WriteForHub(JobFile file, SimulatedJob? training)
+    // A researcher has no table. So the text says everything that a simulation reads from the table.
+    private string WriteForHub()
     {
+        var file = Opened.File;
         var job = file.ListSettings();
-        job.Remove("data");
-        job.Remove("dictionary");
+        job.Remove(DictionaryFile.Key);
         job["dataset"] = Dataset;
         var sites = Hospitals.ToDictionary(one => one.Records.Hospital, one => one.Site);
-        job["cohort"]!["require"] =
-            HoconWriter.List(Plan.Cohort.Require.Select(hospital => sites.GetValueOrDefault(hospital, $"{hospital}")));
-        if (Plan.Model.Kind == ModelKind.External)
-            DescribeProgram(job["model"]!, file);
-        MakeAbsolute(job["model"]!, FinishedModel.Key, file);
-        if (training is not null)
-        {
-            job["patients"] = Plan.Model.IsProgram ? training.Submitted.Patients : Plan.Patients;
-            job["secure-aggregation"]!["weight-cap"] = Plan.SecureAggregation.WeightCap;
-            if (Plan.SecureAggregation.RingBits != 0)
-                job["secure-aggregation"]!["ring-bits"] = Plan.SecureAggregation.RingBits;
-        }
-        // The nodes get the simulation's choice as a column held_out, and refuse a share beside it.
-        if (Plan.Evaluation.HeldOut > 0)
-            job["evaluation"]!.AsObject().Remove("held-out");
-        IdleSettings.RemoveFrom(job, Plan);
-        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Plan.Dictionary)}";
+        if (!Job.Cohort.Require.IsEmpty)
+            job["cohort"]!["require"] =
+                HoconWriter.List(Job.Cohort.Require.Select(one => sites.GetValueOrDefault(one, $"{one}")));
+        if (job["model"] is JsonObject model)
+            DescribeFiles(model);
+        if (Training is not null)
+            DescribeTraining(job, Training);
+        return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Job.Dictionary)}";
     }
 
-    private void DescribeProgram(JsonNode model, JobFile file)
+    private void DescribeFiles(JsonObject model)
     {
-        if (Plan.Model.Program.Length > 0)
-            model["sha256"] = Plan.Model.Program;
-        if (file is { Start: not null, Finished: null })
-            MakeAbsolute(model, "start", file);
+        if (Opened.Run.Model is TrainingJob { Model.IsProgram: true } program)
+            model["sha256"] = program.Model.Program;
+        MakeAbsolute(model, "start", Opened.File);
+        MakeAbsolute(model, "from", Opened.File);
+    }
+
+    private void DescribeTraining(JsonObject job, TrainingJob training)
+    {
+        // A hospital's public number can be above its true one.
+        if (training.NeedsNominalPatients)
+            job["patients"] = training.Patients;
+        var secure = Job.Settings.SecureAggregation;
+        if (secure != Opened.File.Read().Settings.SecureAggregation)
+        {
+            var section = job["secure-aggregation"] ??= new JsonObject();
+            section["weight-cap"] = secure.WeightCap;
+            section["ring-bits"] = secure.RingBits;
+        }
+        // The nodes get the simulation's choice as a column held_out, and refuse a share beside it.
+        if (training.Evaluation.HeldOut > 0)
+            job["evaluation"]?.AsObject().Remove("held-out");
     }
 
     private static void MakeAbsolute(JsonNode section, string key, JobFile file)

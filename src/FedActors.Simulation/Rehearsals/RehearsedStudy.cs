@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
-using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -26,7 +27,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     public bool IsFromFile { get; private init; }
 
     /// <summary>The job that gives the hospitals their rows. Only a training says who is held out.</summary>
-    public RehearsedJob Setup => Jobs.FirstOrDefault(job => !job.IsStatistics) ?? Jobs[0];
+    public RehearsedJob Setup => Jobs.FirstOrDefault(job => job.Opened.Trains) ?? Jobs[0];
 
     /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
     /// <inheritdoc cref="RehearsedJob.Load"/>
@@ -35,9 +36,9 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         if (StudyFile.ListJobFiles(options.JobFile) is not { } files)
         {
             var job = RehearsedJob.Load(options, freeBytes, cancel);
-            return new RehearsedStudy(UsualName, $"A rehearsal of the job {job.Plan.Name} on one machine.", [job]);
+            return new RehearsedStudy(UsualName, $"A rehearsal of the job {job.Job.ShortName} on one machine.", [job]);
         }
-        var plan = StudyFile.Read(options.JobFile, ProgramFiles.DigestOf);
+        var plan = StudyFile.Read(options.JobFile, options.Catalog);
         var dataset = KeyValuePair.Create("job.dataset", JsonValue.Create(plan.Dataset).ToJsonString());
         ImmutableArray<RehearsedJob> jobs =
         [
@@ -58,7 +59,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     }
 
     /// <summary>The name of the file for a job's <see cref="RehearsedJob.Text"/>.</summary>
-    public string NameFile(RehearsedJob job) => IsFromFile ? $"job.{job.Plan.Name}.conf" : "job.conf";
+    public string NameFile(RehearsedJob job) => IsFromFile ? $"job.{job.Job.ShortName}.conf" : "job.conf";
 
     /// <summary>The text of the study file.</summary>
     public string Write(DateTimeOffset now)
@@ -85,6 +86,6 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
 
     private static bool SharesHospitals(RehearsedJob job, RehearsedJob other) =>
         job.Opened.Source.Query == other.Opened.Source.Query
-        && DictionaryFile.Write(job.Plan.Dictionary) == DictionaryFile.Write(other.Plan.Dictionary)
+        && DictionaryFile.Write(job.Job.Dictionary) == DictionaryFile.Write(other.Job.Dictionary)
         && (job.Opened.Program ?? other.Opened.Program) is null;
 }

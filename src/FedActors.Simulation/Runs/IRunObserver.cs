@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
-using FedActors.Reports;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Simulation.Runs;
 

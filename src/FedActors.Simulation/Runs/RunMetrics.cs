@@ -1,14 +1,19 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Reports.Comparisons;
 using FedActors.Runtime.Hocon;
+using FedActors.Simulation.Comparisons;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Runs;
 
@@ -22,11 +27,12 @@ internal static class RunMetrics
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="trial">The federated model on the test patients.</param>
     public static RunSummary SummaryOf(
-        SimulatedJob job, TrainedModel file, Trial trial, double threshold,
-        ImmutableArray<RoundRecord> records,
-        JobProtocol.JobFinished model, Baselines baselines, SimulatedPrivacy privacy)
+        SimulatedJob job, TrainedModel file, Trial trial, double threshold, FinishedJob model, Baselines baselines,
+        SimulatedPrivacy privacy)
     {
-        var (plan, data) = (job.Plan, job.Data);
+        var plan = job.Plan;
+        var data = job.Data;
+        var records = RoundRecord.ListIterations(model.Rounds);
         var federated = MetricsOf(data, trial, baselines, threshold);
         var truth = trial.All.Truth.Rows > 0 ? trial.All.Truth : data.Test.Outcomes;
         var difference = baselines.Pooled is null
@@ -42,7 +48,7 @@ internal static class RunMetrics
         var evaluated = records.LastOrDefault(record =>
             record.ByHospitals is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
-            plan.Name, plan.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
+            plan.Job.ShortName, plan.Job.Terms.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
             file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
@@ -53,10 +59,10 @@ internal static class RunMetrics
             AloneSummary.Of([.. alone]),
             ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
             model.Result.SecureAggregation!,
-            PrivacyOf(plan, hospitals, privacy) with { Caveat = DescribeCaveat(plan) },
+            PrivacyOf(job, hospitals, privacy) with { Caveat = DescribeCaveat(plan) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
-            model.Model.ToString(),
+            $"{model.Weights.Hash}",
             new TestSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
             (model.Result.KeptRound ?? records.Length),
@@ -74,30 +80,32 @@ internal static class RunMetrics
 
     /// <param name="releases">All attempts up to this round. For a hospital that missed some, the line's epsilon is an
     /// upper bound.</param>
-    public static RoundLine LineOf(JobPlan plan, int hospitals, RoundRecord record, long releases) => new(
-        record.Id.Round, record.Id.Attempt,
-        [.. record.Included.Select(hospital => hospital.ToString())],
-        [.. record.Dropped.Select(drop =>
-            new DroppedHospital(drop.Hospital.ToString(), Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"))],
-        record.Loss, record.Metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
-        record.Duration.TotalMilliseconds, record.Model.ToString(),
-        plan.Privacy.Mode == PrivacyMode.Off
-            ? 0
-            : JobPrivacy.EpsilonAfter(plan, FederationState.CohortSize(hospitals, plan.CohortRules), releases),
-        record.Metrics?.LogLoss ?? double.NaN,
-        record.ByHospitals)
+    public static RoundLine LineOf(SimulatedJob job, RoundRecord record, long releases)
     {
-        MacroAuroc = record.Metrics?.MacroAuroc,
-        Rmse = record.Metrics?.Rmse,
-        RSquared = record.Metrics?.RSquared,
-        CIndex = record.Metrics?.CIndex,
-        Shortened = record.Shortened,
-        Failed = record.Failed,
-    };
+        var metrics = HeldOutEvaluation.FindMetrics(record);
+        var dropped = record.Dropped.Select(drop =>
+            new DroppedHospital($"{drop.Hospital}", Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"));
+        return new RoundLine(
+            record.Id.Round, record.Id.Attempt, [.. record.Included.Select(hospital => $"{hospital}")], [.. dropped],
+            record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
+            record.Duration.TotalMilliseconds, $"{record.Model}",
+            job.Plan.Noise?.ComputeEpsilon(job.Invited, releases) ?? 0, metrics?.LogLoss ?? double.NaN,
+            record.ByHospitals)
+        {
+            MacroAuroc = metrics?.MacroAuroc,
+            Rmse = metrics?.Rmse,
+            RSquared = metrics?.RSquared,
+            CIndex = metrics?.CIndex,
+            Shortened = record.Shortened,
+            Failed = record.Failed,
+        };
+    }
 
-    private static string DescribeCaveat(JobPlan plan)
+    public static string NameMainMetric(TrainingJob plan) => MetricInfo.Of(plan.ListMetrics()[0]).Name;
+
+    private static string DescribeCaveat(TrainingJob plan)
     {
-        if (plan.Privacy.Mode == PrivacyMode.Off || plan.StartFrom is not { } earlier)
+        if (!plan.HasNoise || plan.Job.Terms.StartFrom is not { } earlier)
             return "";
         return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
             + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
@@ -152,22 +160,20 @@ internal static class RunMetrics
             hospitals.Count(hospital => records.All(record => record.Included.Contains(hospital))),
             records.Sum(record => record.Dropped.Length));
 
-    private static PrivacySummary PrivacyOf(JobPlan plan, HospitalId[] hospitals, SimulatedPrivacy privacy)
+    private static PrivacySummary PrivacyOf(SimulatedJob job, HospitalId[] hospitals, SimulatedPrivacy privacy)
     {
-        if (plan.Privacy.Mode == PrivacyMode.Off)
-            return PrivacySummary.None(hospitals.Select(hospital => hospital.ToString()));
-        var cohort = FederationState.CohortSize(hospitals.Length, plan.CohortRules);
-        var terms = JobPrivacy.Terms(plan, cohort);
-        var cost = JobPrivacy.AddUpCost(plan, terms);
-        return new PrivacySummary(
-            Names.Of(plan.Privacy.Mode), cost.Epsilon, cost.Delta, JobPrivacy.NoiseMultiplier(plan),
-            [.. privacy.Spent.Select(one =>
-                new HospitalPrivacy(one.Hospital.ToString(), one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon))])
+        if (job.Plan.Noise is not { } noise)
+            return PrivacySummary.None(hospitals.Select(hospital => $"{hospital}"));
+        var mode = noise.Privacy.Mode;
+        var cost = job.Run.Price(job.Invited);
+        var spent = privacy.Spent.Select(one =>
+            new HospitalPrivacy($"{one.Hospital}", one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon));
+        return new PrivacySummary(Names.Of(mode), cost.Epsilon, cost.Delta, noise.Multiplier, [.. spent])
         {
-            Unit = plan.Privacy.Mode == PrivacyMode.Hospital ? "hospital" : "patient",
-            EpsilonPld = JobPrivacy.EpsilonShown(plan),
-            Releases = terms.Releases,
-            Shares = JobPrivacy.GridOf(plan, cohort).Shares,
+            Unit = mode == PrivacyMode.Hospital ? "hospital" : "patient",
+            EpsilonPld = PrivacyForecast.ComputeShown(job.Run),
+            Releases = noise.Releases,
+            Shares = noise.ChooseGrid(job.Invited).Shares,
         };
     }
 }

@@ -1,45 +1,59 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
+using FedActors.Client.JobFiles;
+using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
-using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
+using FedActors.Reports;
+using FedActors.Reports.Papers;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>
-/// A regression, a comparison of survival or a validation, after it ran on hospitals in this process.
-/// </summary>
+/// <summary>A job that trains no model, after it ran on hospitals in this process.</summary>
 /// <param name="Notes">What the simulation found in the tables, one sentence each.</param>
 public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, ImmutableArray<string> Notes)
 {
-    private const int MostMasked = 32;
+    /// <summary>The result of the analysis <c>describe</c>; null for any other.</summary>
+    public DescribedPatients? Description =>
+        Result.Analysis == DescribeKind.Key ? new(Result, Story, IsSimulation: true) { Notes = [.. Notes] } : null;
 
     /// <exception cref="FaultException">The job or its data do not allow the run, or a sum ends the job.</exception>
-    public static async Task<SimulatedAnalysis> RunAsync(SimulationOptions options, CancellationToken cancel)
+    public static Task<SimulatedAnalysis> RunAsync(SimulationOptions options, CancellationToken cancel) =>
+        RunAsync(options.OpenFile(), options, cancel);
+
+    /// <inheritdoc cref="RunAsync(SimulationOptions, CancellationToken)"/>
+    /// <param name="file">The file that the options name.</param>
+    public static async Task<SimulatedAnalysis> RunAsync(JobFile file, SimulationOptions options, CancellationToken cancel)
     {
-        InProcessFederation.WarmUp();
-        var opened = SimulatedJob.Open(options, isStatistics: true, cancel);
-        var cohort = opened.Cohort;
+        FederationWarmUp.Begin(hasJournal: false);
+        var opened = OpenedJob.Open(file, options, cancel).FitMasks();
         var notes = opened.Notes.ToList();
-        DefaultLimits.Check(opened.Plan, options.JobFile, notes);
-        if (cohort.OfNoHospital.Count > 0)
-            notes.Add($"Patients of no hospital: {cohort.OfNoHospital.Count:#,0}. They are not counted.");
-        var plan = SimulationRun.WithLongDeadlines(SimplifyMasks(opened.Plan, cohort));
+        if (opened.Job.HasNoise)
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                "A simulation shows exact sums, but the job asks for noise.", $"{file.Path}: job.privacy.mode",
+                "Set mode = off. In a federation, the hospitals add the noise and charge their ledgers."));
+        DefaultLimits.Check(opened.Run, file.Path, notes);
+        if (opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
+            throw new FaultException(faults);
+        if (opened.Cohort.OfNoHospital.Count > 0)
+            notes.Add($"Patients of no hospital: {opened.Cohort.OfNoHospital.Count:#,0}. They are not counted.");
+
         var work = Directory.CreateTempSubdirectory("fedactors-");
         try
         {
             var findings = new FindingNotes();
-            var hospitals = cohort.Hospitals.ToDictionary(one => one.Hospital,
+            var hospitals = opened.Cohort.Hospitals.ToDictionary(one => one.Hospital,
                 IHospitalData (one) => findings.Watch(one, CreateTrainer(opened, one, work.FullName, Note)));
-            var finished = await InProcessFederation.AnalyseAsync(
-                plan, AnalysisCatalog.Create, hospitals, start: opened.Start, cancel: cancel);
-            return new SimulatedAnalysis(finished.Result, opened.Source.Story, [.. notes, .. findings.List()]);
+            var setup = new FederationSetup { Analyses = options.Catalog.Create, Start = opened.Start };
+            var result = (await InProcessFederation.AnalyseAsync(opened.Run.Compiled, hospitals, setup, cancel)).Result;
+            notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
+            return new SimulatedAnalysis(result, opened.Source.Story, [.. notes, .. findings.List()]);
         }
         finally
         {
@@ -53,26 +67,21 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         }
     }
 
-    /// <summary>The totals are the same without masks. Two hospitals are too few for masks, and hundreds take minutes.
-    /// </summary>
-    internal static JobPlan SimplifyMasks(JobPlan job, Cohort cohort)
+    /// <summary>Writes the result, its tables and its report.</summary>
+    /// <returns>The path of the report.</returns>
+    /// <exception cref="FaultException">A file cannot be written, or the folder holds other work.</exception>
+    public string Write(SimulationOptions options)
     {
-        var hospitals = cohort.Hospitals.Length;
-        if (hospitals >= RoundCode.LeastCohort(job, hospitals) && hospitals <= MostMasked)
-            return job;
-        return job with
-        {
-            Cohort = job.Cohort with { Minimum = 1 },
-            SecureAggregation = job.SecureAggregation with { Enabled = false },
-        };
+        var folder = new ResultFolder(options.FolderOf(Result.Job));
+        return Description is { } patients ? folder.WritePatients(patients) : folder.WritePaper(new PaperView(Result, Story));
     }
 
     private static ITrainer CreateTrainer(OpenedJob opened, HospitalRecords own, string folder, Action<string> note)
     {
         if (opened.Program is not { } program)
             return new TabularTrainer(own.Train, own.Test);
-        var records = own.Train.Usable(Preparation.Of(opened.Plan.Model));
-        var patients = PatientFolder.Create(opened.Plan, records, own.Test, opened.Source);
+        var tested = (TrainingJob)opened.Run.Model!;
+        var patients = PatientFolder.Create(tested, own.Train.Usable(tested.Model.Preparation), own.Test, opened.Source);
         if (patients.MissingFiles() is { } fault)
             throw new FaultException(fault);
         return new ProgramTrainer(program, patients, Path.Combine(folder, own.Hospital.FileName), _ => { })

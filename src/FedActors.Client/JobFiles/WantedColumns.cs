@@ -1,8 +1,13 @@
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+
 namespace FedActors.Client.JobFiles;
 
 /// <summary>The columns that a job lists in its keys <c>inputs</c>, <c>target</c> and <c>by</c>. They are known before
 /// the job has a dictionary.</summary>
-public static class JobInputs
+public static class WantedColumns
 {
     /// <summary>Null if the job's analysis finds its columns elsewhere, as in a formula.</summary>
     public static Preparation? Find(JobContext job) => job.Settings.Analysis switch
@@ -11,7 +16,4 @@ public static class JobInputs
         DescribeKind.Key => new DescribeKind().ReadSettings(job).ToPreparation(),
         _ => null,
     };
-
-    /// <summary>Whether the job takes every declared column as an input.</summary>
-    public static bool TakesAll(JobContext job) => Find(job)?.TakesAllColumns == true;
 }

@@ -1,0 +1,73 @@
+using FedActors.Analyses.Scoring;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
+using FedActors.Simulation.Runs;
+using Spectre.Console;
+
+namespace FedActors.Cli;
+
+/// <summary>
+/// The results of a run, written for doctors: each model's metrics on the same held-out patients, the hospitals that
+/// were missing, and what is not protected.
+/// </summary>
+internal static class ComparisonText
+{
+    private const int LongestList = 60;
+
+    public static void Print(IAnsiConsole console, RunOutcome outcome)
+    {
+        var summary = outcome.Summary;
+        console.WriteLine(outcome switch
+        {
+            { AlreadyFinished: true } =>
+                $"{summary.Job} was already finished, so nothing was trained. Use --fresh to start over.",
+            { ResumedAfterRound: > 0 } =>
+                $"{summary.Job}: {summary.Rounds:#,0} rounds, resumed after round {outcome.ResumedAfterRound:#,0}.",
+            _ =>
+                $"{summary.Job}: {ResultText.Plural(summary.Rounds, "round")} in "
+                    + $"{ResultText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}.",
+        });
+        console.WriteLine();
+        if (summary.Federated.Failed is { } untested)
+            console.WriteLine(untested);
+        else
+            PrintTable(console, outcome);
+        foreach (var line in RunRemarks.List(outcome))
+            console.WriteLine(line);
+        console.WriteLine();
+        console.WriteLine($"Report: {Path.Combine(outcome.OutDirectory, "report.html")}");
+    }
+
+    private static void PrintTable(IAnsiConsole console, RunOutcome outcome)
+    {
+        var (summary, words) = (outcome.Summary, outcome.Words);
+        var outcomeKind = summary.Federated.Outcome;
+        var columns = ComparisonColumns.Of(summary.Federated, words, summary.Test);
+        console.WriteLine(
+            $"On {summary.HeldOutText(words)}{summary.Test.Shares(outcomeKind, words)}:");
+
+        var table = new Table().Border(TableBorder.Simple).AddColumn("");
+        foreach (var (name, _, _) in columns)
+            table.AddColumn(new TableColumn(Markup.Escape(ResultText.Capital(name))).RightAligned());
+        var alone = summary.Alone.ByHospital;
+        if (summary.IsCompared)
+        {
+            foreach (var one in summary.Alone.Shown(LongestList))
+                AddRow(table, $"{one.Hospital} alone ({one.TrainedOn:#,0} {words.Case})", one);
+            AddRow(
+                table, alone.Length > LongestList ? $"Mean of all {alone.Length:#,0}" : "Mean of the above",
+                summary.Alone.Mean);
+            table.AddEmptyRow();
+            if (summary.HasEnsemble)
+                AddRow(table, "Mean of the hospitals' predictions", summary.Ensemble);
+        }
+        AddRow(table, "Federated model", summary.Federated, new Style(decoration: Decoration.Bold));
+        if (summary.IsCompared)
+            AddRow(table, "All data pooled in one place", summary.Pooled);
+        console.Write(table);
+
+        void AddRow(Table table, string name, Metrics figures, Style? style = null) =>
+            table.AddRow(columns.Select(column => column.Text(figures)).Prepend(name)
+                .Select(cell => new Text(cell, style)));
+    }
+}

@@ -1,0 +1,52 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Client.Files;
+
+/// <summary>Writes the files that a person has asked for, and explains a failure.</summary>
+public static class OutputFile
+{
+    /// <exception cref="FaultException">FA-3001: the file exists.</exception>
+    public static void RequireNew(string path)
+    {
+        if (File.Exists(path))
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The file exists already.", path,
+                "Give another name, or delete the file."));
+    }
+
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public static StreamWriter Create(string path)
+    {
+        try
+        {
+            return new StreamWriter(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
+        }
+    }
+
+    /// <summary>Runs code that writes files at this place.</summary>
+    /// <exception cref="FaultException">FA-3001: a file cannot be written.</exception>
+    public static void Write(string where, Action write)
+    {
+        try
+        {
+            write();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                $"A file cannot be written: {e.Message.TrimEnd('.')}.", where,
+                "Choose a place that this user may write, and run the command again."));
+        }
+    }
+
+    /// <summary>One row of a CSV file, without its line break.</summary>
+    public static string WriteRow(IEnumerable<string> cells) => string.Join(',', cells.Select(Quote));
+
+    private static string Quote(string cell) => cell.AsSpan().ContainsAny("\",\r\n")
+        ? $"\"{cell.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+        : cell;
+}

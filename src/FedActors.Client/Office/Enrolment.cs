@@ -1,0 +1,82 @@
+using FedActors.Client.Connection;
+using FedActors.Client.Files;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Client.Office;
+
+/// <summary>How far a new member has come.</summary>
+public enum EnrolmentStage
+{
+    /// <summary>Somebody must carry the request to the office, or the hub must get it later.</summary>
+    Unsent,
+    Waiting,
+    Admitted,
+}
+
+/// <summary>The steps of a hub, a hospital or a person from an invitation to the admission. Each can be repeated.
+/// </summary>
+public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, ProxyPlan proxy, ProgressLog progress)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    public Digest Fingerprint => Digest.Parse(folder.ReadOwner().Fingerprint);
+
+    /// <summary>The code that the member reads to the office by telephone.</summary>
+    public string Code => folder.ReadRequest().ComputeCode(Fingerprint);
+
+    /// <summary>Whether this invitation is for a node, and not for a person.</summary>
+    public static bool IsNode(InvitationFile invitation) => invitation.Role is Role.Hub or Role.Hospital;
+
+    /// <summary>Makes the member's key and its request. A node also gets its files.</summary>
+    /// <param name="createLedger">Creates a hospital's privacy ledger.</param>
+    /// <exception cref="FaultException">The invitation has expired, or a file cannot be written.</exception>
+    public void WriteFiles(SiteFiles files, Action createLedger) => OutputFile.Write(folder.Location, () =>
+    {
+        folder.Join(invitation, progress.Clock.GetUtcNow());
+        if (IsNode(invitation))
+            files.Write(invitation, folder, proxy.Address, createLedger);
+    });
+
+    /// <summary>Sends the request to the hub, unless the member is the hub itself.</summary>
+    public async Task<EnrolmentStage> AskAsync(CancellationToken cancel)
+    {
+        if (folder.ReadMembers() is { } members)
+            folder.FinishJoining(members);
+        if (invitation.Role == Role.Hub)
+            return folder.IsWaiting ? EnrolmentStage.Unsent : EnrolmentStage.Admitted;
+        try
+        {
+            var isAdmitted = await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancel);
+            return isAdmitted ? EnrolmentStage.Admitted : EnrolmentStage.Waiting;
+        }
+        catch (FaultException away) when (away.ExitCode == ExitCode.CannotConnect)
+        {
+            progress.Note($"{away.Faults[0]}");
+            return EnrolmentStage.Unsent;
+        }
+    }
+
+    /// <summary>Returns when the office has admitted the member.</summary>
+    public async Task WaitAsync(CancellationToken cancel)
+    {
+        progress.Say($"Waiting for the office. Read it this code by telephone: {Code}");
+        while (folder.IsWaiting)
+        {
+            await Task.Delay(Interval, progress.Clock, cancel);
+            try
+            {
+                if (invitation.Role != Role.Hub)
+                    await MembershipClient.JoinAsync(folder, [], proxy, progress.Clock, cancel);
+            }
+            catch (FaultException away) when (away.Faults[0].Number == RuntimeFaults.HubUnreachable)
+            {
+                // The hub may start later.
+            }
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using FedActors.Client.Files;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+
+namespace FedActors.Client.Office;
+
+/// <summary>The work of the federation's office: it decides who belongs to the federation, and writes the files that
+/// say so. It uses no network.</summary>
+public sealed class FederationOffice(CertificateAuthority authority)
+{
+    /// <summary>The name of the first member that the office invites.</summary>
+    public const string HubName = "hub";
+
+    public Digest Fingerprint => authority.Fingerprint;
+
+    /// <summary>The members as of the last file.</summary>
+    public MembersList Members => authority.State.List;
+
+    /// <summary>Creates a federation.</summary>
+    /// <param name="hubs">The hub's addresses, each as HOST:PORT.</param>
+    /// <param name="choosePassphrase">Returns the passphrase of the office's key, or null for none.</param>
+    /// <exception cref="FaultException">An address is malformed, or the folder holds a federation.</exception>
+    public static FederationOffice Create(
+        string folder, string federation, string[] hubs, Func<string?> choosePassphrase, TimeProvider clock) =>
+        new(CertificateAuthority.Init(folder, federation, ParseHubs(hubs), choosePassphrase(), clock));
+
+    /// <summary>Writes the hub's invitation into a folder, and returns its path.</summary>
+    public string InviteHub(string folder) => Invite([HubName], Role.Hub, folder, CertificateAuthority.InvitationDays)[0];
+
+    /// <summary>Writes one invitation for each name into a folder, and returns their paths.</summary>
+    /// <exception cref="FaultException">A name is not valid, or a file cannot be written.</exception>
+    public List<string> Invite(IEnumerable<string> names, Role role, string folder, int days)
+    {
+        var files = new List<string>();
+        foreach (var name in names.Distinct())
+            OutputFile.Write(folder, () => files.Add(authority.Invite(name, role, folder, TimeSpan.FromDays(days))));
+        return files;
+    }
+
+    /// <summary>Grants the requests in these files.</summary>
+    /// <param name="codes">Only the requests with these codes are read; empty for all.</param>
+    /// <param name="hubs">The hub's new addresses; empty to keep them.</param>
+    /// <param name="days">The lifetime of the new certificates.</param>
+    /// <exception cref="FaultException">A file, a code or an address is wrong. Then nobody is admitted.</exception>
+    public ImmutableArray<RequestOutcome> Admit(string[] files, string[] codes, string[] hubs, int days)
+    {
+        var requests = files.SelectMany(JoinRequest.ReadAll).ToList();
+        if (codes.Length > 0)
+            requests = SelectByCode(requests, codes);
+        if (hubs.Length > 0)
+            authority.MoveHub(ParseHubs(hubs));
+        return authority.Admit(requests, TimeSpan.FromDays(days));
+    }
+
+    /// <summary>Revokes a member's key, or cancels its invitation.</summary>
+    public void Revoke(string name) => authority.Revoke(name);
+
+    /// <summary>Writes the next members file.</summary>
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public void Issue(string path, int days)
+    {
+        var bytes = authority.Issue(TimeSpan.FromDays(days));
+        OutputFile.Write(path, () => File.WriteAllBytes(path, bytes));
+    }
+
+    private static ImmutableArray<HostPort> ParseHubs(string[] texts) =>
+    [
+        .. texts.Select(text => HostPort.TryParse(text) ?? throw new FaultException(new Fault(
+            RuntimeFaults.AddressMalformed, $"'{text}' is not a valid address.",
+            "--hub", "Write host:port, with a host name or an IPv4 address."))),
+    ];
+
+    private List<JoinRequest> SelectByCode(List<JoinRequest> requests, string[] codes)
+    {
+        var known = requests.Select(request => request.ComputeCode(Fingerprint));
+        if (codes.Except(known).FirstOrDefault() is { } unknown)
+            throw new FaultException(new Fault(RuntimeFaults.RequestMalformed,
+                $"No request has the code {unknown}. Nobody was admitted.", "--code",
+                "Check the code. If it is right, the request has not arrived, or the member's invitation is forged."));
+        return requests.FindAll(request => codes.Contains(request.ComputeCode(Fingerprint)));
+    }
+}

@@ -1,0 +1,141 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Client.Files;
+using FedActors.Data.Drafting;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Client.Results;
+
+/// <summary>A trained model, applied to a person's own table.</summary>
+public sealed class NewPatients
+{
+    private const string AnswerColumn = "prediction";
+
+    private readonly TrainedModel _model;
+    private readonly string[] _files;
+    private readonly HashSet<string> _needed;
+    private readonly CancellationToken _cancel;
+
+    /// <param name="query">Instead of files.</param>
+    /// <param name="readsTarget">Whether the caller compares the predictions with the true outcomes.</param>
+    /// <exception cref="FaultException">The table cannot be read, or does not fit the model.</exception>
+    public NewPatients(TrainedModel model, string[] files, string? query, bool readsTarget, CancellationToken cancel)
+    {
+        _model = model;
+        _files = files;
+        _cancel = cancel;
+        var inputs = model.Preparation.Inputs;
+        _needed = new(inputs.Select(input => input.Column), StringComparer.OrdinalIgnoreCase);
+        if (readsTarget)
+            _needed.UnionWith(model.Preparation.Target.Columns);
+
+        var table = Read(TableFiles.ChooseSource(files, query));
+        // A column with F alone looks like false, and one with 1 alone like a number.
+        var categories = inputs.Where(input => input.Kind == ColumnKind.Category).Select(input => table.Find(input.Column));
+        var misread = categories.OfType<Column>().Where(column => !column.IsText).Select(column => column.Name).ToList();
+        if (misread.Count > 0 && AreRead("read_csv"))
+            table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
+        Table = model.Known(table);
+        Numbers = model.Predict(Table);
+        Notes = [.. model.Notes, .. table.Notes, .. ListAdvice(table), .. ListDoubts()];
+    }
+
+    /// <summary>With values as the model knows them.</summary>
+    public Table Table { get; }
+
+    /// <summary>As <see cref="TrainedModel.Predict"/> gives them.</summary>
+    public double[] Numbers { get; }
+
+    /// <summary>What the person should know, one sentence each.</summary>
+    public ImmutableArray<string> Notes { get; }
+
+    /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.</summary>
+    public object?[] ListAnswers()
+    {
+        if (_model.Model.Outcome != OutcomeKind.Class)
+            return [.. Numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
+        var classes = _model.Model.Classes;
+        return [.. Numbers.Chunk(classes.Length).Select(own => classes[Predictions.FindMostProbable(own)])];
+    }
+
+    /// <summary>Repeats the person's table with one more column.</summary>
+    public void WriteCsv(TextWriter writer) => WriteCsv(writer, ReadAsWritten());
+
+    /// <summary>As <see cref="WriteCsv(TextWriter)"/>. The file may be the table's own.</summary>
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public void WriteCsv(string path)
+    {
+        var table = ReadAsWritten();
+        using var file = OutputFile.Create(path);
+        WriteCsv(file, table);
+    }
+
+    private void WriteCsv(TextWriter writer, Table table)
+    {
+        var answers = ListAnswers();
+        // The table can be the result of an earlier prediction.
+        var columns = table.Columns.RemoveAll(one => one.Name.Equals(AnswerColumn, StringComparison.OrdinalIgnoreCase));
+        writer.WriteLine(OutputFile.WriteRow(columns.Select(column => column.Name).Append(AnswerColumn)));
+        for (var row = 0; row < table.Rows; row++)
+        {
+            var answer = Convert.ToString(answers[row], CultureInfo.InvariantCulture)!;
+            writer.WriteLine(OutputFile.WriteRow(columns.Select(column => column.Text(row) ?? "").Append(answer)));
+        }
+    }
+
+    private IEnumerable<string> ListAdvice(Table table)
+    {
+        var preparation = _model.Preparation;
+        if (_model.Baseline is { } baseline)
+            yield return $"A prediction is the risk of the event until '{preparation.Target.Time}' is "
+                + $"{NumberText.Of(baseline.Horizon)}.";
+        foreach (var column in preparation.Inputs.Select(input => table.Find(input.Column)).OfType<Column>())
+        {
+            if (ColumnChecks.PointsAdvice(column, table) is { } advice)
+                yield return $"'{column.Name}': {advice}";
+        }
+    }
+
+    private IEnumerable<string> ListDoubts()
+    {
+        var preparation = _model.Preparation;
+        int[] rows = [.. Enumerable.Range(0, Table.Rows)];
+        var records = new Records(Table, rows, rows);
+        return
+        [
+            .. ColumnChecks.WordsAmongNumbers(preparation, records),
+            .. ColumnChecks.OutOfRange(preparation, Table),
+            .. ColumnChecks.FarFromModel(preparation, records),
+            .. ColumnChecks.RowsThatTrainingDrops(preparation, Table),
+            .. ColumnChecks.UnusualCells(preparation, records),
+            .. ColumnChecks.UnknownWords(preparation, records),
+        ];
+    }
+
+    // Reads the table again as text, so that the output repeats each value unchanged.
+    private Table ReadAsWritten()
+    {
+        var copy = Table;
+        if (AreRead("read_csv"))
+            copy = ReadWith("all_varchar = true, header = true");
+        else if (AreRead("read_json"))
+            copy = ReadWith($"columns = {TableFiles.WriteAsText(Table.Columns.Select(column => column.Name))}");
+        return copy.Rows == Table.Rows ? copy : Table;
+    }
+
+    private bool AreRead(string reader) => _files.Length > 0 && _files.All(file => PatientQuery.ReaderOf(file) == reader);
+
+    private Table ReadWith(string options)
+    {
+        var from = TableFiles.WriteReading([.. _files.Select(Path.GetFullPath)], marks: [], options);
+        return Read(TableFiles.ChooseSource([], $"SELECT * FROM {from}"));
+    }
+
+    private Table Read(PatientSource source) => PatientQuery.ReadAny(source, name => !_needed.Contains(name), _cancel).Table;
+}

@@ -1,0 +1,49 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Simulation.Federation;
+
+/// <summary>
+/// A hub takes the model that a job starts from out of its own journal. A simulation takes it from another folder. So
+/// the job brings the weights itself, and this class shows the analysis the job as a hub would have completed it.
+/// </summary>
+internal sealed class EarlierModel(IAnalysis inner, string earlier) : ForwardingAnalysis(inner)
+{
+    /// <summary>The job as it is submitted.</summary>
+    /// <param name="job">With the start that a hub would add.</param>
+    public static JobContext BringWeights(JobContext job)
+    {
+        if (job.Start.Weights is not { } weights)
+            return job;
+        return job with { Terms = job.Terms with { StartFrom = null, Weights = weights }, Start = JobStart.None };
+    }
+
+    /// <summary>Builds the analysis of the submitted job.</summary>
+    /// <inheritdoc cref="BringWeights" path="/param"/>
+    public static AnalysisFactory Continue(JobContext job, AnalysisFactory analyses)
+    {
+        if (job.Start.Weights is null)
+            return analyses;
+        return submitted =>
+        {
+            var completed = submitted with
+            {
+                Terms = submitted.Terms with { StartFrom = job.Terms.StartFrom, Weights = job.Terms.Weights },
+                Start = job.Start with { NominalPatients = submitted.Start.NominalPatients },
+            };
+            return new EarlierModel(analyses(completed), job.Terms.StartFrom!);
+        };
+    }
+
+    public override JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    {
+        var reviewed = base.Review(state, result, rounds);
+        if (reviewed.Privacy.Epsilon is null)
+            return reviewed;
+        var caveat = $"Epsilon does not cover the model of '{earlier}', from which this job started.";
+        return reviewed with { Privacy = reviewed.Privacy with { Caveat = caveat } };
+    }
+}

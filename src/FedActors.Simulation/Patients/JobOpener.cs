@@ -1,0 +1,169 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Client.Results;
+using FedActors.Core.Faults;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>Does for a simulation what a researcher and the hospitals do before a job: it runs the query, agrees on a
+/// dictionary, and holds patients out. Use it once.</summary>
+internal sealed class JobOpener(JobFile file, SimulationOptions options)
+{
+    private const string Tested = "This run would test the model on patients that the earlier job trained on.";
+
+    private readonly List<string> _notes = [];
+
+    /// <exception cref="FaultException">The job or its data have faults.</exception>
+    public OpenedJob Open(CancellationToken cancel)
+    {
+        var faults = file.Faults.ToList();
+        var source = file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
+        var program = file.ReadTrainer(faults);
+        if (faults.Count > 0)
+            throw new FaultException(faults);
+        // A run with another version of the program is another run.
+        var job = file.ReadWithVersion(program);
+        RequireFiles(job, program);
+        // These faults need no patients, and a query can take minutes.
+        if (job.Dictionary.IsEmpty)
+            file.CheckWithoutTable();
+        var training = file.Trains ? new TrainKind().ReadSettings(job) : null;
+
+        var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var start = file.Start;
+        if (training is not null && job.Terms.StartFrom is { } name)
+        {
+            var earlier = ReadEarlier(name, job, training.Model, table);
+            start = Convert(earlier.Weights, training.Model.Numbers);
+            job = job with { Start = new JobStart(start.Hash, ModelJson.Describe(earlier.Model).ToJsonString(), 0) };
+        }
+        var columns = new SimulatedColumns(file, job, table, source);
+        table = columns.Table;
+        NoteTarget(columns.Wanted.Target, table, source);
+
+        var share = training?.Evaluation.HeldOut ?? 0;
+        var dataset = Divide(table, job, share, source);
+        _notes.AddRange(dataset.Notes);
+        if (training is not null)
+            CheckHoldout(table, share);
+        var dictionary = columns.Choose(dataset, trains: training is not null && program is null, _notes);
+        var run = file.Check(job with { Settings = job.Settings with { Dictionary = dictionary.Entries } });
+        if (run.Limits.HeldOut != share)
+            dataset = Divide(table, job, run.Limits.HeldOut, source);
+
+        var cohort = dataset.Select(RowFilter.Parse(run.Job).Apply, program is null ? dictionary : JobColumns.ListUsed(run));
+        if (program is null && WantedColumns.Find(job) is not null)
+            NoteOwnWords(cohort, run.Limits.Columns);
+        return new OpenedJob(file, run, source, cohort, [.. _notes]) { Dataset = dataset, Start = start, Program = program };
+    }
+
+    private static GlobalModel Convert(GlobalModel weights, ElementType numbers) =>
+        weights.Element == numbers ? weights : GlobalModel.Of(weights.Parameters, element: numbers);
+
+    private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;
+
+    private void RequireFiles(JobContext job, TrainerProgram? program)
+    {
+        if (file.FindProgram() is null)
+            return;
+        if (program is null)
+            throw new FaultException(new Fault(InputFaults.MissingKey, "Nothing says which program trains the model.",
+                $"{file.Path}: job.data.trainer", "Write data { trainer { command = [python3, train.py] } }."));
+        if (file.Start is null && job.Terms.StartFrom is null)
+            throw new FaultException(new Fault(InputFaults.DataFileMissing,
+                "The job gives only the SHA-256 of its start weights.", $"{file.Path}: job.model.start",
+                "Name the file with the start weights, for example start.safetensors."));
+    }
+
+    private void NoteTarget(TargetPlan target, Table table, PatientSource source)
+    {
+        // The count of patients who are left out does not cover single images of a patient.
+        if (table.Files is not null && ColumnChecks.WithoutTarget(target, table, mayQuote: true) is { } note)
+            _notes.Add(note);
+        if (ColumnChecks.CensoredEvent(target, source.Query) is { } opposite)
+            _notes.Add(opposite);
+    }
+
+    // Columns that a hospital fills in its own way.
+    private void NoteOwnWords(Cohort cohort, IEnumerable<string> columns)
+    {
+        var hospitals = cohort.Hospitals.Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))
+            .ToList();
+        foreach (var column in columns.Select(cohort.Table.Find).OfType<Column>())
+        {
+            if (HospitalChecks.OwnWords(column, hospitals) is { } difference)
+                _notes.Add(difference);
+        }
+    }
+
+    private Cohort Divide(Table table, JobContext job, double share, PatientSource source)
+    {
+        var key = KeyedHoldout.PublicKey(job.Terms.Seed);
+        if (options.Fold is not var (parts, part))
+            return Cohort.Of(table, only: null, new KeyedHoldout(key) { Share = share }, source.Where);
+        var columns = table.Columns.RemoveAll(
+            column => string.Equals(column.Name, PatientRoles.HeldOut, StringComparison.OrdinalIgnoreCase));
+        return Cohort.Of(
+            table with { Columns = columns }, only: null, new KeyedHoldout(key, parts, part), source.Where, isFold: true);
+    }
+
+    private void CheckHoldout(Table table, double share)
+    {
+        var isColumnUsed = share > 0 && HasHeldOut(table);
+        if (share != EvaluationPlan.UsualHeldOut && (options.Fold is not null || isColumnUsed))
+        {
+            var decider = options.Fold is null ? "the column held_out" : "--folds";
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                $"evaluation.held-out has no effect, because {decider} decides who is held out.",
+                $"{file.Path}: job.evaluation.held-out", "Remove one of them."));
+        }
+        if (!HasHeldOut(table))
+            return;
+        if (options.Fold is not null)
+            _notes.Add("In a cross-validation, each patient tests once. So the column held_out decides nothing.");
+        else if (options.IsRepeated)
+            _notes.Add("The column held_out decides who tests, so the test patients are the same with every seed. "
+                + "To draw others, leave the column out.");
+    }
+
+    // The weights of a model only fit the inputs that they were trained on. So the earlier job also decides the inputs.
+    private TrainedModel ReadEarlier(string name, JobContext job, ModelSettings settings, Table table)
+    {
+        var drawsTests = !HasHeldOut(table);
+        if (options.Fold is not null || options.IsRepeated && drawsTests)
+            throw RefuseStart(Tested, "Leave out start-from, or --folds and --repeat.");
+        var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
+        var earlier = TrainedModel.Read(folder);
+        var wanted = WantedColumns.Find(job)!;
+        var isSameKind = earlier.Model.Kind == settings.Kind && earlier.Model.Hidden.SequenceEqual(settings.ToPlan().Hidden);
+        if (!isSameKind || earlier.Preparation.Target.Name != wanted.Target.Name)
+            throw RefuseStart("The model to start from is of another kind, or has another target.",
+                "Give both jobs the same job.model and job.target.");
+        var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var other = earlier.Preparation.Inputs.FirstOrDefault(input => !listed.Contains(input.Column));
+        if (!wanted.TakesAllColumns && other is not null)
+            throw RefuseStart($"The model to start from has the input '{other.Column}', which this job does not list.",
+                "Give both jobs the same job.inputs.");
+        if (drawsTests && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
+            throw RefuseStart($"The seed decides who is held out, and the earlier job had another one. {Tested}",
+                $"Set job.seed to {seed}.");
+        return earlier;
+    }
+
+    private FaultException RefuseStart(string what, string fix) =>
+        new(new Fault(JobFaults.NoModelToStartFrom, what, $"{file.Path}: job.start-from", fix));
+}

@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Client.JobFiles;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>The options of <c>fedactors simulate</c>.</summary>
+/// <param name="JobFile">The HOCON file.</param>
+/// <param name="DataDirectory">The folder with the job's data; null for the folder of the job file.</param>
+/// <param name="OutDirectory">The folder for the results; null for <c>out/&lt;job name&gt;</c>.</param>
+/// <param name="Overrides">Key paths and values that replace those of the file, in order.</param>
+/// <param name="Fresh">Whether to start over if the folder already holds a run.</param>
+public sealed record SimulationOptions(
+    string JobFile,
+    string? DataDirectory,
+    string? OutDirectory,
+    ImmutableArray<KeyValuePair<string, string>> Overrides,
+    bool Fresh)
+{
+    /// <summary>For cross-validation: the number of parts, and the part that tests the models. Null: the job
+    /// decides.</summary>
+    public (int Parts, int HeldOut)? Fold { get; init; }
+
+    /// <summary>Whether the job runs with several seeds.</summary>
+    public bool IsRepeated { get; init; }
+
+    /// <summary>Whether to train other models too, to compare the federated model with them.</summary>
+    public bool Compares { get; init; } = true;
+
+    /// <summary>The analyses that the job may name.</summary>
+    public AnalysisCatalog Catalog { get; init; } = AnalysisCatalog.BuiltIn;
+
+    /// <summary>The folder for the results of the job with this name.</summary>
+    public string FolderOf(string job) => OutDirectory ?? Path.Combine("out", job);
+
+    /// <inheritdoc cref="Client.JobFiles.JobFile.Open" path="/exception"/>
+    public JobFile OpenFile() => Client.JobFiles.JobFile.Open(JobFile, Overrides, Catalog);
+}

@@ -1,0 +1,57 @@
+using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>A job for a command that runs nothing. The job's data are read too if they are there.</summary>
+/// <param name="Run">It may be an outline, so it must not run.</param>
+public sealed record SizedJob(AnalysisRun Run)
+{
+    /// <summary>Null if the job trains no model, or if its data are not there.</summary>
+    public JobSize? Size { get; init; }
+
+    /// <summary>The model with the inputs that the data decide; null if <see cref="Size"/> is.</summary>
+    public IJobModel? Decided { get; init; }
+
+    /// <exception cref="FaultException">The job or its data have faults.</exception>
+    public static SizedJob Read(SimulationOptions options, CancellationToken cancel)
+    {
+        var file = options.OpenFile();
+        var run = file.CheckWithoutTable();
+        if (run is null && !file.HasData)
+            throw new FaultException(new Fault(JobFaults.JobNotForFederation, "The job has no dictionary.",
+                $"{file.Path}: job.dictionary", "Write dictionary = FILE."));
+        if (run is null)
+            return new SizedJob(OpenedJob.Open(file, options, cancel).Run);
+        if (!file.Trains || !file.HasData)
+            return new SizedJob(run);
+        try
+        {
+            return Measure(SimulatedJob.Load(file, options, cancel));
+        }
+        // A data officer has the job file, but not the researcher's data.
+        catch (FaultException e) when (options.DataDirectory is null && e.Faults.All(IsAboutMissingData))
+        {
+            return new SizedJob(run);
+        }
+    }
+
+    private static bool IsAboutMissingData(Fault fault) =>
+        fault.Number.IsAnyOf(DataFaults.DataNotGiven, InputFaults.DataFileMissing);
+
+    private static SizedJob Measure(SimulatedJob job)
+    {
+        var plan = job.Plan;
+        var signed = job.Opened.Job;
+        var counted = signed with { Settings = signed.Settings with { Patients = plan.Patients } };
+        return new SizedJob(job.Opened.File.Check(counted))
+        {
+            Size = new JobSize(job.Invited, plan.Patients, plan.Model.Layout.Length),
+            Decided = plan,
+        };
+    }
+}

@@ -1,0 +1,166 @@
+using System.Numerics;
+using FedActors.Analyses.Checks;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>Decides what a training leaves open, prepares its patients, and notes what only a simulation can see. Use
+/// it once.</summary>
+internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
+{
+    private const int MostCopies = 5;
+    private const int MostNamed = 5;
+    private const int LargestCap = 1 << 24;
+
+    private readonly List<string> _notes = [.. opened.Notes];
+
+    private Cohort Cohort => opened.Cohort;
+
+    private string Path => opened.File.Path;
+
+    /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
+    public SimulatedJob Complete()
+    {
+        if (!opened.Trains)
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                $"The analysis {PeerText.Safe(opened.Job.Settings.Analysis)} trains no model.", $"{Path}: job.analysis",
+                $"Run 'fedactors simulate {Path}' without --folds, --repeat and --sweep, or remove the key."));
+        DefaultLimits.Check(opened.Run, Path, _notes);
+        var decided = (TrainingJob)opened.Run.Model!;
+        if (!decided.HasNoise)
+            decided = opened.File.NameInFaults(() => InputDecision.Decide(opened, _notes));
+        var preparation = decided.Model.Preparation;
+        var data = PrepareData(preparation);
+
+        var patients = CountPatients(data);
+        var roomy = MakeRoom(data, decided);
+        var run = roomy.Run;
+        if (run.Model!.NeedsNominalPatients)
+            run = opened.File.Check(run.Job with { Start = run.Job.Start with { NominalPatients = patients } });
+        if (run.FindFaults(opened.Roster, Path) is [_, ..] faults)
+            throw new FaultException(faults);
+        var completed = run.Job.HasNoise ? (TrainingJob)run.Model! : decided with { Job = run.Job };
+        var plan = completed with { Patients = patients };
+
+        NoteDoubts(run, preparation, data);
+        return new SimulatedJob(roomy, plan, data, [.. _notes]) { Run = run, LeftOut = DescribeLeftOut(data, preparation) };
+    }
+
+    private static string ListByHospital(IGrouping<string, PatientsLeftOut> reason)
+    {
+        var counts = reason.GroupBy(one => one.Hospital).Select(at =>
+            $"{at.Sum(one => one.Patients):#,0} at {(at.Key.Length > 0 ? at.Key : "no hospital")}");
+        return $"{reason.Key} ({HospitalChecks.Some([.. counts], MostNamed)})";
+    }
+
+    private FederatedData PrepareData(Preparation preparation)
+    {
+        var data = FederatedData.Of(Cohort, preparation, opened.Source.Where);
+        if (data.TestsOnTraining && options.Fold is not null)
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
+                "No patient is held out, so nothing can test the models.", opened.Source.Where, "Choose fewer folds."));
+        if (data.TestsOnTraining)
+            _notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
+        if (options.Fold is not null && Cohort.Patients - Cohort.PatientsOf(Cohort.OfHospitals) is > 0 and var others)
+            return data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
+        return data;
+    }
+
+    // Without noise, the mean is over rows. Privacy protects patients, so noise counts patients.
+    private int Weigh(HospitalData hospital) => opened.Job.HasNoise ? hospital.Train.Units : hospital.Train.Rows;
+
+    private long CountPatients(FederatedData data)
+    {
+        var counted = data.Hospitals.Sum(hospital => (long)Weigh(hospital));
+        var said = opened.Job.Settings.Patients;
+        if (said == 0 || said == counted)
+            return counted;
+        var unit = counted > data.Hospitals.Sum(hospital => (long)hospital.Train.Units) ? " records" : "";
+        throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
+            $"The job file says {said} patients, but the hospitals train on {counted}{unit}.",
+            $"{Path}: job.patients", $"Write {counted}, or remove the key: a simulation counts its patients."));
+    }
+
+    // The usual cap suits hospitals with some thousand patients. With noise, it also decides how much noise there is.
+    private OpenedJob MakeRoom(FederatedData data, TrainingJob training)
+    {
+        var largest = data.Hospitals.MaxBy(Weigh)!;
+        var patients = Weigh(largest);
+        var settings = opened.Job.Settings;
+        var cap = settings.SecureAggregation.WeightCap;
+        if (patients <= cap || training.IsExactFit)
+            return opened;
+        if (patients > LargestCap || training.HasNoise || cap != new SecureAggregationPlan().WeightCap)
+            throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
+                $"{largest.Hospital} trains on {patients} patients, above the cap of {cap}.",
+                $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
+
+        cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
+        _notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. A federation "
+            + $"needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
+        var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
+        return opened with { Run = opened.File.Check(opened.Job with { Settings = settings with { SecureAggregation = secure } }) };
+    }
+
+    private void NoteDoubts(AnalysisRun run, Preparation preparation, FederatedData data)
+    {
+        _notes.AddRange(FindCopies(preparation).Take(MostCopies));
+        if (run.Job.HasNoise)
+            _notes.AddRange(CheckAlone(run));
+        int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
+        _notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(Cohort.Table, trained, trained)));
+        _notes.AddRange(ColumnChecks.OutOfRange(preparation, Cohort.Table));
+        foreach (var hospital in opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)))
+            _notes.Add($"All patients of {hospital} are left out, so {hospital} does not train.");
+        if (CountUnusedRecords(data) is > 0 and var records)
+            _notes.Add($"Records without a usable value in '{string.Join("' or '", preparation.Needed)}': "
+                + $"{records:#,0}. They are left out. A patient with other records still counts.");
+    }
+
+    // If each patient has one record, the count of patients says the same.
+    private int CountUnusedRecords(FederatedData data)
+    {
+        if (Cohort.Patients >= Cohort.Table.Rows || Cohort.Table.Files is not null)
+            return 0;
+        var all = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(one => one.Rows.Length);
+        var tested = data.TestsOnTraining ? 0 : data.Test.Rows;
+        return all - data.Hospitals.Sum(one => one.Train.Rows) - tested;
+    }
+
+    private IEnumerable<string> FindCopies(Preparation preparation) =>
+        from hospital in Cohort.Hospitals
+        from input in preparation.Inputs
+        let own = hospital.Train
+        let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, preparation.Target, own.Table, own.Rows)
+        where why is not null
+        select $"{hospital.Hospital}: '{input.Column}' {why}. If so, leave the column out.";
+
+    private List<string> CheckAlone(AnalysisRun run)
+    {
+        var findings = new FindingNotes();
+        foreach (var own in Cohort.Hospitals)
+            OwnChecks.Run(run, findings.Watch(own, new TabularTrainer(own.Train, own.Test)));
+        return findings.List();
+    }
+
+    private string DescribeLeftOut(FederatedData data, Preparation preparation)
+    {
+        if (data.LeftOut.IsEmpty)
+            return "";
+        // A patient of several hospitals counts once.
+        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.Usable(preparation));
+        var leftOut = Cohort.Patients - Cohort.PatientsOf(usable);
+        if (leftOut == 0)
+            return "";
+        var reasons = string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ListByHospital));
+        var sentence = $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: {reasons}.";
+        var countsShared = data.LeftOut.Sum(one => one.Patients) > leftOut;
+        return countsShared ? $"{sentence} {SimulatedJob.SharedAreCounted}" : sentence;
+    }
+}

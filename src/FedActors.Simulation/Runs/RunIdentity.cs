@@ -1,0 +1,82 @@
+using System.Security.Cryptography;
+using System.Runtime.InteropServices;
+using System.Text;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Patients;
+
+namespace FedActors.Simulation.Runs;
+
+/// <summary>The hashes by which a simulation recognises an earlier run in its folder.</summary>
+internal sealed class RunIdentity
+{
+    public RunIdentity(SimulatedJob job)
+    {
+        // The dataset's name is part of the job. So the hub continues a run only with the same patients.
+        var signed = job.Opened.Job;
+        var withPatients = signed with { Settings = signed.Settings with { Dataset = $"{HashPatients(job)}" } };
+        Job = withPatients.Compile();
+        Setup = $"{WithoutEnding(withPatients).Compile().Hash}";
+    }
+
+    /// <summary>The job as the federation gets it.</summary>
+    public CompiledJob Job { get; }
+
+    /// <summary>Covers all that decides the rounds, but not their number.</summary>
+    public string Setup { get; }
+
+    /// <summary>With other patients of no hospital, a finished run keeps its model and gets new figures.</summary>
+    public static string HashTest(SimulatedJob job, double threshold)
+    {
+        var evaluation = job.Plan.Evaluation;
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        double[] settings = [threshold, evaluation.Specificity, .. job.Data.Hospitals.Select(one => one.Test.Rows)];
+        hash.AppendData(MemoryMarshal.AsBytes(settings.AsSpan()));
+        if (evaluation.Horizon is { } horizon)
+            hash.AppendData(BitConverter.GetBytes(horizon));
+        Append(hash, job.Data.Test);
+        return $"{new Digest(hash.GetHashAndReset())}";
+    }
+
+    private static JobContext WithoutEnding(JobContext job)
+    {
+        var own = new TrainKind().ReadSettings(job);
+        own = own with
+        {
+            Training = own.Training with { Rounds = 0 },
+            Evaluation = own.Evaluation with { Horizon = null, Threshold = null, Specificity = 0 },
+        };
+        return job with { Settings = job.Settings.WithOwn(own) };
+    }
+
+    private static Digest HashPatients(SimulatedJob job)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        foreach (var hospital in job.Data.Hospitals)
+        {
+            hash.AppendData(Encoding.UTF8.GetBytes($"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n"));
+            Append(hash, hospital.Train);
+            Append(hash, hospital.Test);
+        }
+        // The result also counts the patients whom the hospitals have left out.
+        foreach (var hospital in job.Cohort.Hospitals)
+        {
+            int[] counts = [hospital.Excluded, hospital.Train.Rows.Length, hospital.Test.Rows.Length];
+            hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
+        }
+        // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
+        hash.AppendData(Encoding.UTF8.GetBytes(job.Plan.Description));
+        return new Digest(hash.GetHashAndReset());
+    }
+
+    private static void Append(IncrementalHash hash, PatientTable patients)
+    {
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Values));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Labels));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Times));
+        hash.AppendData(MemoryMarshal.AsBytes(patients.Outcomes.Entries));
+    }
+}

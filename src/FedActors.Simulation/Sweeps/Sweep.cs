@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Reports.Comparisons;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
+
+namespace FedActors.Simulation.Sweeps;
+
+/// <summary>Runs a job several times: over the parts of a cross-validation, over seeds, and over settings.</summary>
+/// <param name="Folds">Parts of the cross-validation; 1 for none.</param>
+/// <param name="Repeats">Seeds for each setting.</param>
+/// <param name="Keys">All combinations of their values are run.</param>
+public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys)
+{
+    public bool IsSingleRun => Folds == 1 && Repeats == 1 && Keys.IsEmpty;
+
+    /// <param name="sweeps">Each as <c>path=a,b,c</c>.</param>
+    /// <exception cref="FaultException">A number or a sweep cannot be used.</exception>
+    public static Sweep Parse(int? folds, int? repeats, string[] sweeps)
+    {
+        var faults = new List<Fault>();
+        if (folds is < 2 or > 100 || repeats is < 1 or > 1000)
+            Refuse("--folds needs 2 to 100 parts, and --repeat needs 1 to 1000 seeds.",
+                "Write, for example, --folds 5 --repeat 3.");
+        var keys = new List<SweptKey>();
+        foreach (var text in sweeps)
+        {
+            if (SweptKey.TryParse(text) is not { } key)
+                Refuse($"'--sweep {text}' is not path=a,b,c.", "Write, for example, --sweep job.training.l2=0.1,1,10.");
+            else if (keys.Exists(other => other.Path == key.Path))
+                Refuse($"Two sweeps set {key.Path}.", "Give all its values in one --sweep.");
+            else
+                keys.Add(key);
+        }
+        return faults.Count == 0 ? new Sweep(folds ?? 1, repeats ?? 1, [.. keys]) : throw new FaultException(faults);
+
+        void Refuse(string what, string fix) => faults.Add(new Fault(InputFaults.Usage, what, "command line", fix));
+    }
+
+    /// <summary>Runs everything, one run after the other. A setting that fails gets a row that says so.</summary>
+    /// <param name="options">The job. Each run has a folder of its own below the job's folder.</param>
+    /// <param name="say">Receives a line before each run, and the fault of each failed setting.</param>
+    /// <exception cref="FaultException">A setting cannot be read, or all settings fail.</exception>
+    public async Task<SweepResult> RunAsync(
+        SimulationOptions options, Func<SimulationOptions, Task<RunOutcome>> simulate, Action<string> say)
+    {
+        // Read all settings first, so that a wrong value stops the sweep before its first run.
+        var settings = ListSettings();
+        var terms = settings.ConvertAll(
+            setting => (options with { Overrides = options.Overrides.AddRange(setting) }).OpenFile().Read().Terms);
+        options = options with { OutDirectory = options.FolderOf($"{terms[0].Name}.study") };
+        var rows = new List<SweepRow>();
+        foreach (var (setting, job) in settings.Zip(terms))
+        {
+            var name = setting.IsEmpty ? "the job as it is" : string.Join(", ", setting.Select(one => $"{one.Key}={one.Value}"));
+            var summaries = new List<RunSummary>();
+            try
+            {
+                foreach (var run in ListRuns(options, setting, job.Seed))
+                {
+                    var number = rows.Count * Repeats * Folds + summaries.Count + 1;
+                    say($"Run {number} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
+                    summaries.Add((await simulate(run)).Summary);
+                }
+                rows.Add(new SweepRow(name, [.. summaries], Failure: null));
+            }
+            catch (FaultException e) when (settings.Count > 1)
+            {
+                say(e.Message);
+                rows.Add(new SweepRow(name, [], e));
+            }
+        }
+        return rows.TrueForAll(row => row.Failure is not null) ? throw rows[0].Failure! : new SweepResult(this, [.. rows]);
+    }
+
+    // If the name cannot spell the values, a hash tells them apart.
+    private static string NameFolder(ImmutableArray<KeyValuePair<string, string>> setting)
+    {
+        var text = string.Concat(setting.Select(pair => $"{pair.Key.Split('.')[^1]}={pair.Value}-"));
+        var safe = string.Concat(text.Where(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '=').Take(80));
+        var hash = $"{Digest.Of(Encoding.UTF8.GetBytes(text))}";
+        return safe == text ? text : $"{safe}{hash[..8]}-";
+    }
+
+    private IEnumerable<SimulationOptions> ListRuns(
+        SimulationOptions options, ImmutableArray<KeyValuePair<string, string>> setting, long firstSeed) =>
+        from repeat in Enumerable.Range(0, Repeats)
+        let seed = (firstSeed + repeat).ToString(CultureInfo.InvariantCulture)
+        from fold in Enumerable.Range(0, Folds)
+        let part = Folds > 1 ? $"-part{fold + 1}of{Folds}" : ""
+        select options with
+        {
+            OutDirectory = Path.Combine(options.OutDirectory!, $"{NameFolder(setting)}seed{seed}{part}"),
+            Overrides = [.. options.Overrides, .. setting, new("job.seed", seed)],
+            Fold = Folds > 1 ? (Folds, fold) : null,
+            IsRepeated = Repeats > 1,
+        };
+
+    private List<ImmutableArray<KeyValuePair<string, string>>> ListSettings()
+    {
+        List<ImmutableArray<KeyValuePair<string, string>>> settings = [[]];
+        foreach (var key in Keys)
+            settings = [.. settings.SelectMany(_ => key.Values, (before, value) => before.Add(new(key.Path, value)))];
+        return settings;
+    }
+}
+
+/// <summary>A key of the job file, with the values that a sweep tries.</summary>
+public sealed record SweptKey(string Path, ImmutableArray<string> Values)
+{
+    /// <summary>Reads <c>path=a,b,c</c>; null if the text has another form.</summary>
+    public static SweptKey? TryParse(string text)
+    {
+        if (text.Split('=', 2) is not [{ Length: > 0 } path, var list])
+            return null;
+        var values = Split(list);
+        return values.Contains("") ? null : new SweptKey(path.Trim(), values);
+    }
+
+    // A comma inside brackets or quotes belongs to the value: [8],[16,8] are two values.
+    private static ImmutableArray<string> Split(string text)
+    {
+        var values = new List<string>();
+        var start = 0;
+        var depth = 0;
+        var isQuoted = false;
+        for (var i = 0; i < text.Length; i++)
+        {
+            if (text[i] == '"' && (i == 0 || text[i - 1] != '\\'))
+                isQuoted = !isQuoted;
+            if (isQuoted)
+                continue;
+            if (text[i] is '[' or '{')
+                depth++;
+            else if (text[i] is ']' or '}')
+                depth--;
+            else if (text[i] == ',' && depth <= 0)
+            {
+                values.Add(text[start..i].Trim());
+                start = i + 1;
+            }
+        }
+        return [.. values, text[start..].Trim()];
+    }
+}
