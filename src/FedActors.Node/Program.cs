@@ -1,6 +1,6 @@
 using System.CommandLine;
 using FedActors.Data;
-using FedActors.Hosting;
+using FedActors.Node.Hosting;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Logs;

@@ -21,7 +21,7 @@ internal sealed class OneCount : IAnalysis, IQuestion, IJobModel
 
     public long Bytes => 8;
 
-    public int Rounds => 1;
+    public int Rounds { get; init; } = 1;
 
     public bool NeedsNominalPatients => false;
 

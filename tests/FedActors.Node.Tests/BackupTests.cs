@@ -5,9 +5,10 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using Microsoft.Data.Sqlite;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>Backups of running nodes, and what a node does after a restore.</summary>
+[Category("Slow")]
 public sealed class BackupTests : StudyFixture
 {
     private const string Passphrase = "a long passphrase";

@@ -1,8 +1,10 @@
+using FedActors.Analyses.Training;
 using Akka.Actor;
 using FedActors.Hub.Scheduling;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
+[Category("Slow")]
 public sealed class BestModelTests
 {
     [Test]
@@ -29,8 +31,8 @@ public sealed class BestModelTests
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
         Assert.That(result.KeptRound, Is.LessThan(3));
-        var model = await hub.Operators!.ModelAsync(await hub.Operators.JobAsync("small", default), default);
-        Assert.That($"{model.Hash}", Is.EqualTo(result.WeightsSha256));
+        var model = await hub.Operators!.ReadModelAsync("study.small", default);
+        Assert.That($"{model.Name}", Is.EqualTo(result.WeightsSha256));
     }
 
     private static async Task StartHospitalsAsync(SmallFederation federation)

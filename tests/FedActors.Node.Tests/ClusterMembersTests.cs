@@ -2,11 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
-using FedActors.Core.Faults;
 using FedActors.Data;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
-using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
@@ -14,22 +13,24 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>A hub of one node on SQLite, whose cluster hospitals and an aggregator join.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Parallelizable(ParallelScope.Children)]
+[Category("Slow")]
 public sealed class ClusterMembersTests : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     private readonly SmallFederation _federation = new();
     private readonly string _hub = $"127.0.0.1:{FreePorts.Reserve()}";
-    private readonly List<Node> _nodes = [];
+    private readonly List<NodeHost> _nodes = [];
 
     public async ValueTask DisposeAsync()
     {
@@ -43,7 +44,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     {
         var job = _federation.WriteJob();
         var hub = await StartHub("hospitals = [berlin, madrid]");
-        Node[] members =
+        NodeHost[] members =
         [
             await _federation.StartHospital("berlin", Member()), await _federation.StartHospital("madrid", Member()),
         ];
@@ -99,7 +100,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     {
         _federation.WriteJob();
         var hub = await StartHub("hospitals = [berlin, madrid]");
-        var members = new List<Node>();
+        var members = new List<NodeHost>();
         foreach (var hospital in (string[])["berlin", "madrid"])
         {
             var attached = LogLine.Of(hub.System, $"{hospital} is attached");
@@ -220,7 +221,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
             Is.EquivalentTo((string[])["coordinator up true", "aggregator up false"]));
         Assert.That(() => Ask(aggregator, new OperatorRequest.ListJobs()), Throws.TypeOf<FaultException>()
             .With.Message.StartsWith($"FA-7102: This node does not lead the hub. The leader is {_hub}."));
-        Assert.That(((Node[])[hub, aggregator]).Select(node =>
+        Assert.That(((NodeHost[])[hub, aggregator]).Select(node =>
             node.System.Settings.Config.GetString("petabridge.cmd.host")), Is.All.EqualTo("127.0.0.1"));
     }
 
@@ -243,12 +244,12 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That((await Ask(hub, new OperatorRequest.ListRounds()))["failedAttempts"]!.AsArray(), Is.Empty);
     }
 
-    private Task<Node> StartHub(string cluster = "") => _federation.StartHubWith("small",
+    private Task<NodeHost> StartHub(string cluster = "") => _federation.StartHubWith("small",
         $"patience = 60s\ncluster {{ nodes = [\"{_hub}\"], self = \"{_hub}\", stable-after = 1s\n"
             + $"{cluster} }}");
 
     // Starts an aggregator and waits until the hub's leader knows about it.
-    private async Task<Node> StartAggregator(Node hub)
+    private async Task<NodeHost> StartAggregator(NodeHost hub)
     {
         var file = _federation.Office.PathOf("hub", "aggregator.conf");
         File.WriteAllText(file, $$"""
@@ -272,7 +273,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     private string Member() =>
         $"attachment = member\ncluster {{ nodes = [\"{_hub}\"], self = \"127.0.0.1:{FreePorts.Reserve()}\" }}";
 
-    private async Task EndsWithTheModelOf(string job, Node hub)
+    private async Task EndsWithTheModelOf(string job, NodeHost hub)
     {
         var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
 
@@ -280,7 +281,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
     }
 
-    private static async Task<JsonNode> Ask(Node hub, OperatorRequest request)
+    private static async Task<JsonNode> Ask(NodeHost hub, OperatorRequest request)
     {
         await foreach (var reply in HubCommands.RunAsync(hub.Operators!, request, CancellationToken.None))
             return reply.ReadJson();

@@ -1,22 +1,24 @@
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
+using FedActors.Analyses;
+using FedActors.Client.JobFiles;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
-using FedActors.Node.Configuration;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>An officer's decisions, and the snapshots that they take and delete. The node is stopped.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DataOfficerTests : IDisposable
 {
+    private static readonly Signature Unchecked = new(new byte[Signature.Size]);
+
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
@@ -36,7 +38,7 @@ public sealed class DataOfficerTests : IDisposable
         Receive("trial");
     }
 
-    private NodePlan Node => NodeFile.Read(In("node.conf"));
+    private HospitalNode Node => HospitalNode.Read(In("node.conf"));
 
     private DataOfficer Officer => new(Node, "Dr. Ode", _clock);
 
@@ -169,7 +171,8 @@ public sealed class DataOfficerTests : IDisposable
         int patients, bool isFew)
     {
         var first = Officer.Approve("trial").Study;
-        Add(new StudyEvent.JobReceived(Now, "trial.job", PaperStudy.UnreadJob with { Study = first.Signed.Hash }));
+        var job = new SignedJob(first.Signed.Hash, Compile("trial", "job", ""), "rita", Unchecked);
+        Add(new StudyEvent.JobReceived(Now, "trial.job", job));
         Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot, default, IsAllowance: false));
         Officer.Refuse("trial", "It is over.");
         WritePatients(patients);
@@ -248,14 +251,14 @@ public sealed class DataOfficerTests : IDisposable
     [TestCase(364, "2028-01-01", false, "FA-8114")]
     [TestCase(365, "1/1/28", false, "FA-1010")]
     public void The_officer_deletes_an_ended_snapshot_only_with_a_date_that_nobody_doubts(
-        int days, string today, bool hubDiffers, FaultNumber? refusal)
+        int days, string today, bool hubDiffers, string? refusal)
     {
         Officer.Approve("trial");
         _clock.Advance(TimeSpan.FromDays(days));
         if (hubDiffers)
             HearHub(Now.AddDays(-40));
 
-        Assert.That(FindRefusal(() => Officer.Close("trial", DataOfficer.ReadDate(today))), Is.EqualTo(refusal));
+        Assert.That(FindRefusal(() => Officer.Close("trial", DataOfficer.ReadDate(today)))?.Code(), Is.EqualTo(refusal));
         Assert.That(Snapshots, Has.Length.EqualTo(refusal is null ? 0 : 1));
     }
 
@@ -317,7 +320,7 @@ public sealed class DataOfficerTests : IDisposable
         Receive("second", plan => plan with
         {
             Purpose = "Harmless.\nRemaining risks\n  None.\u001b[8m\u202e",
-            Jobs = [SmallFederation.JobText("old", "analysis = describe, where = \"x >= 8\"")],
+            Jobs = [Compile("second", "old", "analysis = describe, where = \"x >= 8\"")],
         });
 
         var lines = $"{ApprovalPage.Write(Officer.Review("second"))}".Split('\n');
@@ -342,7 +345,11 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(lines, Has.One.Contains("will refuse job job. FA-6044").And.None.Contains("No row leaves"));
     }
 
-    [TestCase("inputs.x.centre = -3", "inputs.x.centre -3")]
+    [TestCase("inputs.x.centre = -3", "inputs [{column = x, centre = -3, scale = 4}]")]
+    [TestCase("seed = 9", "seed 9")]
+    [TestCase("cohort.require = [paris]", "cohort.require [paris]")]
+    [TestCase("secure-aggregation.phase-deadline = 2m", "secure-aggregation.phase-deadline 120s")]
+    [TestCase("privacy { mode = patient-local, epsilon = 1, clip = 1 }", "privacy.clip 1")]
     [TestCase("training.learning-rate = 10", "training.learning-rate 10")]
     [TestCase("evaluation.held-out = 0", "evaluation.held-out 0")]
     [TestCase("model { kind = mlp, hidden = [40, 3] }", "model.hidden [40, 3]")]
@@ -351,6 +358,32 @@ public sealed class DataOfficerTests : IDisposable
         var lines = ShowJob("second", $"{keys}, minimum-count = 5").Split('\n').Select(ApprovalPage.Clean);
 
         Assert.That(lines, Has.One.EqualTo($"    {row}").And.None.Contains("minimum-count"));
+    }
+
+    [Test]
+    public void The_page_of_a_job_that_sets_nothing_lists_only_what_a_job_must_say()
+    {
+        var text = $"job {{ name = job, analysis = survival, formula = \"Surv(x, y) ~ 1\", {SmallFederation.Dictionary} }}";
+        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.Of(text, "j", []), plan).Job] });
+
+        var settings = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Settings);
+
+        Assert.That(settings.Select(setting => setting.Key), Is.EqualTo((string[])["analysis", "formula"]));
+    }
+
+    [Test]
+    public void A_planned_job_that_the_node_could_not_show_is_not_planned_for_a_later_version()
+    {
+        var later = AnalysisCatalog.BuiltIn.With(new CountsAbove());
+        var file = JobFile.Of(CountsAbove.WriteJob("new"), "job.conf", [], later);
+        Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Job] });
+        Officer.Approve("second");
+        var upgraded = new DataOfficer(Node with { Analyses = later }, "Dr. Ode", _clock);
+
+        var review = upgraded.Renew("second");
+
+        Assert.That(review.Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
+        Assert.That(review.IsPlanned(review.Planned.Single()), Is.False);
     }
 
     [Test]
@@ -370,9 +403,12 @@ public sealed class DataOfficerTests : IDisposable
 
     private string ShowJob(string study, string keys)
     {
-        Receive(study, plan => plan with { Jobs = [SmallFederation.JobText("job", keys)] });
+        Receive(study, plan => plan with { Jobs = [Compile(study, "job", keys)] });
         return $"{ApprovalPage.Write(Officer.Review(study))}";
     }
+
+    private static CompiledJob Compile(string study, string job, string keys) =>
+        JobFile.Of(SmallFederation.JobText(job, keys), "job.conf", []).Compile().Within(study);
 
     private DateTimeOffset Now => _clock.GetUtcNow();
 
@@ -395,7 +431,7 @@ public sealed class DataOfficerTests : IDisposable
         HospitalId[] hospitals = [.. SmallFederation.Hospitals.Select(hospital => new HospitalId(hospital))];
         var plan = PaperStudy.Plan("ward", [.. hospitals]) with { Name = name, Ends = new DateOnly(2027, 12, 31) };
         var study = new SignedStudy(
-            default, change?.Invoke(plan) ?? plan, plan.People[0], PaperStudy.UnreadJob.Signature);
+            default, change?.Invoke(plan) ?? plan, plan.People[0], Unchecked);
         Add(new StudyEvent.StudyReceived(Now, study));
     }
 

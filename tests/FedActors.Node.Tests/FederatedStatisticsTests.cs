@@ -1,28 +1,33 @@
 using System.Text.Json;
 using Akka.Actor;
-using FedActors.Analyses;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Survival;
-using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Client.Results;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Api;
-using FedActors.Simulation;
+using FedActors.Runtime.Commands;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Simulation.Runs;
 using Microsoft.Data.Sqlite;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>Hospitals compute statistics of their patients, to prepare a job's inputs or for people to read.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class FederatedStatisticsTests : IAsyncDisposable
 {
     // A number, a number with gaps, and a category.
@@ -48,16 +53,14 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
         Assert.That(string.Join(", ", simulated.Plan.Model.Features), Is.EqualTo("dose, dose missing, sex=m, x"));
-        Assert.That(_federation.ResultOf("small"),
-            Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
+        Assert.That(_federation.ResultOf("small"), Is.EqualTo((await SimulateAsync(job)).Result.WeightsSha256));
 
         var further = _federation.WriteJob("further", $"{Open}, {Declared}, start-from = small, training.rounds = 2");
         Assert.That((await Submit(hub, further)).WasNew, Is.True);
         var ended = await EndOf(hub);
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var whole = simulated.Plan with { Training = simulated.Plan.Training with { Rounds = 5 } };
-        Assert.That(_federation.ResultOf("further"),
-            Is.EqualTo(await SmallFederation.Simulated(whole, simulated.Trainers)), "as if both jobs were one");
+        var whole = await SimulateAsync(WriteJob($"{Open}, training.rounds = 5", "whole"));
+        Assert.That(_federation.ResultOf("further"), Is.EqualTo(whole.Result.WeightsSha256), "as if both jobs were one");
     }
 
     [TestCase("Round 3 is committed")]
@@ -73,11 +76,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         hub = await _federation.StartHubWith("small");
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
 
-        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
-        var hospitals = simulated.Cohort.Hospitals.ToDictionary(one => one.Hospital,
-            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
-        var finished = await InProcessFederation.AnalyseAsync(simulated.Submitted, AnalysisCatalog.Create, hospitals);
-        var expected = finished.State.Find<Baseline>()!;
+        var expected = (await SimulateAsync(job)).State!.Find<Baseline>()!;
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
         var model = await ExportAsync(hub);
         Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
@@ -91,15 +90,16 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         return job;
     }
 
-    private static OperatorHub AsResearcher(Node hub) => hub.Operators! with
+    private static OperatorHub AsResearcher(NodeHost hub) => hub.Operators! with
     {
         Caller = Caller.From(hub.Operators.Identity!.Roster.FindPerson(LocalFederation.Researcher)!),
     };
 
-    private static async Task<TrainedModel> ExportAsync(Node hub)
+    private static async Task<TrainedModel> ExportAsync(NodeHost hub)
     {
         var exported = await JobResults.ExportModelAsync(AsResearcher(hub), "small", default);
-        return TrainedModel.Read(exported.Result, exported.Weights);
+        var export = ResultExport.Read(exported, signed: null);
+        return TrainedModel.Read(export.Result, export.Weights!);
     }
 
     [TestCase("Round 1 is committed")]
@@ -117,10 +117,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(await _federation.StartHubWith("small"));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
-        Assert.That(_federation.ResultOf("small"),
-            Is.EqualTo(await SmallFederation.Simulated(simulated.Plan, simulated.Trainers)));
-        Assert.That(Count("scheduler", "job-prepared/1"), Is.EqualTo(1));
+        Assert.That(_federation.ResultOf("small"), Is.EqualTo((await SimulateAsync(job)).Result.WeightsSha256));
+        Assert.That(Count("scheduler", "model-described/1"), Is.EqualTo(1));
     }
 
     [TestCase("paris", "unit = mg", "unit = g", "FA-2072", "declare 'dose' differently: unit")]
@@ -150,7 +148,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var simulated = SimulatedJob.Describe(OptionsOf(job), CancellationToken.None).Shown;
+        var simulated = PublishedStatistics.Read((await SimulatedAnalysis.RunAsync(OptionsOf(job), default)).Result);
         Assert.That(simulated.Patients, Is.EqualTo(24));
         Assert.That(JsonSerializer.Serialize(Described("small"), ResultJson.Indented),
             Is.EqualTo(JsonSerializer.Serialize(simulated, ResultJson.Indented)));
@@ -189,7 +187,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Reason, Does.StartWith(code));
-        Assert.That((await hub.Operators!.JobAsync("small", default)).Job.Number?.IsRefusal(), Is.True);
+        Assert.That((await hub.Operators!.JobAsync("small", default)).Job.Fault?.ExitCode, Is.EqualTo(ExitCode.Refused));
     }
 
     [Test]
@@ -281,12 +279,20 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             Does.StartWith(TrainingFaults.UpdateAgainstPolicy.Code()).And.Contain("paris").And.Contain("sum"));
     }
 
+    private static Task<FinishedJob> SimulateAsync(string job)
+    {
+        var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
+        var hospitals = simulated.Cohort.Hospitals.ToDictionary(one => one.Hospital,
+            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+        return InProcessFederation.AnalyseAsync(simulated.Run.Compiled, hospitals);
+    }
+
     private static SimulationOptions OptionsOf(string job) => new(job, null, null, [], Fresh: false);
 
-    private static Task<SchedulerProtocol.Ended> EndOf(Node hub) =>
+    private static Task<SchedulerProtocol.Ended> EndOf(NodeHost hub) =>
         hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private Task<SchedulerProtocol.Accepted> Submit(Node hub, string job) => hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
+    private Task<SchedulerProtocol.Accepted> Submit(NodeHost hub, string job) => hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
         _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two

@@ -1,6 +1,8 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Faults;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
@@ -10,13 +12,13 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
-using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class FederationTests : IAsyncDisposable
 {
     private readonly SmallFederation _federation = new();
@@ -34,12 +36,11 @@ public sealed class FederationTests : IAsyncDisposable
         await EndsWithTheModelOf(job, hub);
     }
 
-    /// <summary>SCAFFOLD keeps a state from which the hospital's update can be computed.</summary>
     [Test]
     [UnsupportedOSPlatform("windows")]
     public async Task Nodes_leave_no_file_that_other_users_can_read()
     {
-        _federation.WriteJob(keys: "training.algorithm = scaffold, secure-aggregation.enabled = on");
+        _federation.WriteJob();
         // Create the folder with default permissions, as an operator may do.
         Directory.CreateDirectory(_federation.Office.PathOf("berlin", "state"));
         var hub = await _federation.StartHubWith("small");
@@ -52,7 +53,7 @@ public sealed class FederationTests : IAsyncDisposable
         string[] left = [.. states.SelectMany(state =>
             Directory.GetFileSystemEntries(state, "*", SearchOption.AllDirectories).Prepend(state))];
         string[] some =
-            ["state", "state.db", "state.db-wal", "own", "holdout-key", "patients.json"];
+            ["state", "state.db", "state.db-wal", "holdout-key", "patients.json"];
         Assert.That(left.Select(Path.GetFileName), Is.SupersetOf(some));
         const UnixFileMode owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         // A running node still deletes files of the last round.
@@ -91,13 +92,13 @@ public sealed class FederationTests : IAsyncDisposable
 
     [TestCase("cohort.minimum = 4", "FA-1005")]
     [TestCase("cohort.require = [rome]", "FA-2009")]
-    public void A_hub_refuses_a_job_that_its_hospitals_cannot_carry_out(string keys, FaultNumber number)
+    public void A_hub_refuses_a_job_that_its_hospitals_cannot_carry_out(string keys, string code)
     {
         _federation.WriteJob(keys: keys);
 
         var refused = Assert.ThrowsAsync<FaultException>(() => _federation.StartHubWith("small"))!;
 
-        Assert.That(refused.Faults[0].Number, Is.EqualTo(number));
+        Assert.That(refused.Faults[0].Code, Is.EqualTo(code));
     }
 
     [Test]
@@ -105,7 +106,7 @@ public sealed class FederationTests : IAsyncDisposable
     {
         // 800,000 parameters: a model of 6.4 MB, a vector of half as much.
         var job = _federation.WriteJob("large", """
-            secure-aggregation.enabled = on, cohort.minimum = 3
+            cohort.minimum = 3
             training { rounds = 1, local-steps = 1 }
             model { kind = mlp, hidden = [1000, 800] }
             target { column = y, centre = 0, scale = 1 }
@@ -164,7 +165,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_hub_put_back_from_a_copy_says_that_hospitals_are_ahead_and_goes_on_under_another_name()
     {
         _federation.WriteJob();
-        var lost = _federation.WriteJob("lost", "secure-aggregation.enabled = on, cohort.minimum = 3");
+        var lost = _federation.WriteJob("lost", "cohort.minimum = 3");
         var further = _federation.WriteJob("further", "start-from = small");
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -216,7 +217,6 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task Hospitals_evaluate_on_the_patients_they_keep_back_and_the_hub_sees_the_sum()
     {
         _federation.WriteJob(keys: """
-            secure-aggregation.enabled = on
             cohort.minimum = 3
             evaluation { every = 1, minimum-patients = 1 }, minimum-count = 1
             """);
@@ -323,7 +323,7 @@ public sealed class FederationTests : IAsyncDisposable
         await refused;
     }
 
-    private async Task EndsWithTheModelOf(string job, Node hub)
+    private async Task EndsWithTheModelOf(string job, NodeHost hub)
     {
         var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 

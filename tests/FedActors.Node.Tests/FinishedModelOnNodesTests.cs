@@ -1,10 +1,11 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
 using FedActors.Core.Results;
 using FedActors.Protocol.Identity;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>Hospitals know a finished model by the hash of its weights and their meaning.</summary>
+[Category("Slow")]
 public sealed class FinishedModelOnNodesTests : StudyFixture
 {
     [Test]
@@ -23,7 +24,7 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
 
         // A forger also corrects the hash in the result.
         trained.Model!["columns"]![0]!["scale"] = -4;
-        var forged = ModelHash.Of(ModelSettings.Read(trained.Model), Digest.Parse(trained.WeightsSha256!));
+        var forged = ModelHash.Of(ModelJson.Read(trained.Model), Digest.Parse(trained.WeightsSha256!));
         await File.WriteAllBytesAsync(In("fit/result.json"), (trained with { ModelSha256 = $"{forged}" }).ToBytes());
         var (exit, _, error) = Fedactors.RunHere(
             "job", "run", WriteTest("test-2"), "--study", "trial", "--out", In("test-2"), "--identity",

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Hosting;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using NUnit.Framework.Interfaces;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>A hub of three nodes on one database. The test runs all nodes in one process.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
@@ -42,7 +42,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         var job = _federation.WriteJob(keys: $"training {{ rounds = {Many} }}");
         var (files, hubs) = _federation.WriteHubNodes(3, "", "stable-after = 1s",
             server.Section("hub"));
-        var nodes = new List<Node>();
+        var nodes = new List<NodeHost>();
         foreach (var file in files)
             nodes.Add(await StartNode(file));
         try
@@ -178,7 +178,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
     private static long EpochOf(Postgres server) => (long)server.Scalar("hub", "SELECT epoch FROM leader")!;
 
-    private async Task<Node> StartNode(string file)
+    private async Task<NodeHost> StartNode(string file)
     {
         var node = await SmallFederation.StartNode(NodeFile.Read(file));
         LogLine.Keep(node, Path.GetFileNameWithoutExtension(file), _said);
@@ -204,7 +204,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     }
 
     /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>
-    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<Node> Nodes) : IAsyncDisposable
+    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<NodeHost> Nodes) : IAsyncDisposable
     {
         /// <summary>The first leader's epoch.</summary>
         public long Epoch { get; init; }
@@ -247,7 +247,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(leader.Operators!.Nodes(), Has.Length.EqualTo(2));
     }
 
-    private static async Task<Node> Leading(Node node)
+    private static async Task<NodeHost> Leading(NodeHost node)
     {
         await node.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
         return node;

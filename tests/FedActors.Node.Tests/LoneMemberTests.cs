@@ -1,10 +1,11 @@
 using Akka.Actor;
 using Akka.Cluster;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>A node that is alone in its cluster.</summary>
+[Category("Slow")]
 public sealed class LoneMemberTests() : VirtualTimeTest("""
     akka {
       actor.provider = cluster

@@ -2,9 +2,10 @@ using System.Net;
 using System.Net.Http.Headers;
 using FedActors.Simulation.Rehearsals;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>The management endpoint answers each malformed request with a numbered fault.</summary>
+[Category("Slow")]
 public sealed class MalformedRequestTests : IAsyncDisposable
 {
     private const string Json = "application/json";

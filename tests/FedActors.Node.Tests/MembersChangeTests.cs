@@ -2,6 +2,7 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Data;
 using FedActors.Hospital.Policy;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
@@ -9,9 +10,9 @@ using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Membership;
-using FedActors.Simulation.Rehearsals;
+using FedActors.Runtime.Monitoring;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>Members join, renew and leave while the nodes run.</summary>
 [Category("Slow")]
@@ -40,7 +41,7 @@ public sealed class MembersChangeTests
         Assert.That(policy.Updates!.AllowsTrainingWithoutNoise, Is.False, "a new hospital refuses such training");
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
-        var rome = Node.RunAsync(plan, TimeProvider.System, HospitalTrainers.Kind, stop.Token);
+        var rome = NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Kind, stop.Token);
         var attached = LogLine.Of(hub.System, "rome is attached");
         office.Federation.Admit(hub.Operators!.Requests!.List(), TimeSpan.FromDays(90));
         office.Renew("berlin", TimeSpan.FromDays(200));
@@ -117,7 +118,7 @@ public sealed class MembersChangeTests
         Assert.That(Fedactors.RunHere("audit", "list", "--person", "rita", "--identity", auditor).Output,
             Does.Contain("job abort").And.Not.Contain("anna"));
 
-        Task<Node> StartWithOwnFolder(string file)
+        Task<NodeHost> StartWithOwnFolder(string file)
         {
             var own = Directory.CreateDirectory($"{file}.identity").FullName;
             foreach (var source in Directory.GetFiles(office.IdentityOf("hub")))

@@ -1,16 +1,18 @@
 using System.Text.Json;
+using Akka.Actor;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Hospital.Officer;
-using FedActors.Node.Configuration;
+using FedActors.Hospital.Setup;
+using FedActors.Node.Hosting;
+using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Simulation.Rehearsals;
+using FedActors.Protocol.Studies;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>An approval holds for keys, and a model belongs to the people who may read its job.</summary>
+[Category("Slow")]
 public sealed class NewKeyTests : StudyFixture
 {
     private const string Person = "researcher-1";
@@ -101,7 +103,7 @@ public sealed class NewKeyTests : StudyFixture
 
         ReplaceKey(Person, "third");
 
-        var node = NodeFile.Read(NodeOf("paris"));
+        var node = HospitalNode.Read(NodeOf("paris"));
         var console = new DataOfficer(node, "officer", TimeProvider.System) { Seen = page.Stamp() };
         var shell = new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = page.NewKeysCode };
         Assert.That(() => console.Approve("study"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8114"));
@@ -115,7 +117,7 @@ public sealed class NewKeyTests : StudyFixture
     public async Task A_job_names_a_model_by_its_hash_only_if_its_person_may_read_that_model()
     {
         var sam = Office.Enrol(Role.Researcher, "sam");
-        await StartAsync();
+        var hub = await StartAsync();
         Propose("model", "");
         ApproveEverywhere();
         Research($"job run {In("model.conf")} --study trial --out {In("model")}");
@@ -123,14 +125,13 @@ public sealed class NewKeyTests : StudyFixture
             job { name = test, analysis = validate, dataset = ward, model.from = model
               {{SmallFederation.Dictionary}} }
             """);
-        var text = JobSubmission.Of(File.ReadAllText(In("test.conf")), In("test.conf"), _ => default).Text;
-        File.WriteAllText(In("hash.conf"), text);
         var study = File.ReadAllText(In("study.conf")).Replace("trial", "own", StringComparison.Ordinal);
         File.WriteAllText(In("own.conf"), study.Replace(Person, "sam", StringComparison.Ordinal));
         Assert.That(Run(sam, $"study propose {In("own.conf")}"), Is.EqualTo("0"));
 
-        Assert.That(Run(sam, $"job submit {In("hash.conf")} --study own"), Is.EqualTo("2 FA-4008"));
-        Assert.That(Run(Office.Researcher, $"job submit {In("hash.conf")} --study trial"), Is.EqualTo("0"));
+        var refused = await NameWeightsAsync<SchedulerProtocol.Refused>(hub, "sam", "own");
+        Assert.That(refused.Faults.Single().Code, Is.EqualTo("FA-4008"));
+        await NameWeightsAsync<SchedulerProtocol.Accepted>(hub, Person, "trial");
         // Whoever has got the model's folder can read the model.
         Assert.That(Run(sam, $"job submit {In("test.conf")} --study own"), Is.EqualTo("0"));
 
@@ -157,7 +158,7 @@ public sealed class NewKeyTests : StudyFixture
     }
 
     private DataOfficer Officer(string hospital) =>
-        new(NodeFile.Read(NodeOf(hospital)), "officer", TimeProvider.System);
+        new(HospitalNode.Read(NodeOf(hospital)), "officer", TimeProvider.System);
 
     // Runs the command that the page prints.
     private void ApproveNewKeys(string hospital)
@@ -170,4 +171,14 @@ public sealed class NewKeyTests : StudyFixture
 
     private static string ListAnswersAs(string identity) => string.Join(' ',
         Ask($"study show trial --identity {identity}")["hospitals"]!.AsArray().Select(one => $"{one!["answer"]}"));
+
+    // Submits test.conf with the hash of its weights, but without the weights.
+    private async Task<TAnswer> NameWeightsAsync<TAnswer>(NodeHost hub, string person, string name)
+    {
+        var study = (await hub.Operators!.ViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
+        var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
+        using var author = Office.Open(person);
+        var submit = new SchedulerProtocol.Submit(SignedJob.Sign(study.Hash, job, person, author.SiteKey), "test.conf");
+        return await hub.Scheduler.Ask<TAnswer>(submit, TimeSpan.FromSeconds(60));
+    }
 }

@@ -7,9 +7,8 @@ using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Faults;
-using FedActors.Runtime.Membership;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>Each configuration error is reported with a number, a key path and a hint before anything starts.</summary>
 public sealed class NodeFileTests
@@ -24,8 +23,8 @@ public sealed class NodeFileTests
 
     private static IEnumerable<TestCaseData> WrongFiles()
     {
-        yield return Case("{", NodeFaults.NodeFileUnreadable, "line 1");
-        yield return Case("node { role = [", NodeFaults.NodeFileUnreadable, "line 1");
+        yield return Case("{", RuntimeFaults.NodeFileUnreadable, "line 1");
+        yield return Case("node { role = [", RuntimeFaults.NodeFileUnreadable, "line 1");
         yield return Case("job { }", InputFaults.UnknownKey, "job");
         yield return Case("akka { remote { untrusted-mode = off } }", InputFaults.UnknownKey, "akka");
         yield return Case("", InputFaults.MissingKey, "node.role");
@@ -54,18 +53,18 @@ public sealed class NodeFileTests
             "node.storage.postgresql.tls");
         yield return Case("node { role = hub, storage { postgresql { host = db.example.org, tls = off } } }",
             RuntimeFaults.DatabaseUnencrypted, "node.storage.postgresql.tls");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), NodeFaults.HubOfTwoNodes,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\"], self = \"a:1\""), RuntimeFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("self = \"a:1\""), NodeFaults.HubOfTwoNodes, "node.hub.cluster.nodes");
+        yield return Case(Hub("self = \"a:1\""), RuntimeFaults.HubOfTwoNodes, "node.hub.cluster.nodes");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = []"), InputFaults.MissingKey,
             "node.hub.cluster.roles");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [coordinator, observer]"),
             InputFaults.UnknownName, "node.hub.cluster.roles");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = coordinator"), InputFaults.WrongType,
             "node.hub.cluster.roles");
-        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), NodeFaults.NodeOfItsOwn,
+        yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", roles = [aggregator]"), RuntimeFaults.NodeOfItsOwn,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), NodeFaults.NodeOfItsOwn,
+        yield return Case(Hub("nodes = [\"a:1\"], roles = [aggregator]"), RuntimeFaults.NodeOfItsOwn,
             "node.hub.cluster.self");
         yield return Case(Hub("nodes = [\"a:1\"], self = \"a:1\", hospitals = [\"a b\"]"),
             InputFaults.ValueOutOfRange, "node.hub.cluster.hospitals");
@@ -75,11 +74,11 @@ public sealed class NodeFileTests
             RuntimeFaults.AddressMalformed, "node.hub.cluster.listen");
         yield return Case(Hospital("", "attachment = inside"), InputFaults.UnknownName, "node.hospital.attachment");
         yield return Case(Hospital("", "attachment = member"), InputFaults.MissingKey, "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a:1\"]"), NodeFaults.NodeOfItsOwn, "node.hospital.cluster.self");
-        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), NodeFaults.NodeOfItsOwn,
+        yield return Case(Member("nodes = [\"a:1\"]"), RuntimeFaults.NodeOfItsOwn, "node.hospital.cluster.self");
+        yield return Case(Member("nodes = [\"a:1\"], self = \"a:1\""), RuntimeFaults.NodeOfItsOwn,
             "node.hospital.cluster.self");
-        yield return Case(Member("self = \"b:1\""), NodeFaults.HubOfTwoNodes, "node.hospital.cluster.nodes");
-        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), NodeFaults.HubOfTwoNodes,
+        yield return Case(Member("self = \"b:1\""), RuntimeFaults.HubOfTwoNodes, "node.hospital.cluster.nodes");
+        yield return Case(Member("nodes = [\"a:1\", \"c:1\"], self = \"b:1\""), RuntimeFaults.HubOfTwoNodes,
             "node.hospital.cluster.nodes");
         yield return Case(Member("nodes = [\"a\"], self = \"b:1\""), RuntimeFaults.AddressMalformed,
             "node.hospital.cluster.nodes");
@@ -89,11 +88,11 @@ public sealed class NodeFileTests
             InputFaults.UnknownKey, "node.hospital.cluster.roles");
         yield return Case(Hospital("", "cluster { nodes = [\"a:1\"], self = \"b:1\" }"),
             HospitalFaults.SettingOfAnotherRole, "node.hospital.cluster");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), NodeFaults.HubOfTwoNodes,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"a:1\"], self = \"a:1\""), RuntimeFaults.HubOfTwoNodes,
             "node.hub.cluster.nodes");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), NodeFaults.NodeNotOfHub,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"], self = \"d:1\""), RuntimeFaults.NodeNotOfHub,
             "node.hub.cluster.self");
-        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), NodeFaults.NodeNotOfHub,
+        yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c:1\"]"), RuntimeFaults.NodeNotOfHub,
             "node.hub.cluster.self");
         yield return Case(Hub("nodes = [\"a:1\", \"b:1\", \"c\"], self = \"a:1\""), RuntimeFaults.AddressMalformed,
             "node.hub.cluster.nodes");
@@ -119,7 +118,7 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, hub { patienc = 30s } }", InputFaults.UnknownKey, "node.hub.patienc");
         foreach (var listen in (string[])["0.0.0.0", "10.0.0.7", "hub.example.org", ""])
             yield return Case($"node {{ role = hub, hub {{ management {{ listen = \"{listen}\" }} }} }}",
-                NodeFaults.EndpointNotProtected, "node.hub.management.listen");
+                RuntimeFaults.EndpointNotProtected, "node.hub.management.listen");
         yield return Case("node { role = hub, hub { management { listen = [1] } } }", InputFaults.WrongType,
             "node.hub.management.listen");
         yield return Case("node { role = hub, hub { management { port = 0 } } }", InputFaults.ValueOutOfRange,
@@ -145,11 +144,11 @@ public sealed class NodeFileTests
         yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""), RuntimeFaults.AddressMalformed,
             "node.hospital.proxy.address");
         yield return Case("node { role = hub, log = xml }", InputFaults.UnknownName, "node.log");
-        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"), NodeFaults.EndpointNotProtected,
+        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"), RuntimeFaults.EndpointNotProtected,
             "node.hospital.management.listen");
         yield return Case(Hospital("", "management { port = auto }"), InputFaults.WrongType,
             "node.hospital.management.port");
-        yield return Case(Hospital("", "secure-sums-only = maybe"), InputFaults.WrongType,
+        yield return Case(Hospital("", "secure-sums-only = off"), InputFaults.UnknownKey,
             "node.hospital.secure-sums-only");
         yield return Case(Hospital("", "programs-at-once = 0"), InputFaults.ValueOutOfRange,
             "node.hospital.programs-at-once");
@@ -170,9 +169,9 @@ public sealed class NodeFileTests
         yield return Case(Patients("memory = 1"), InputFaults.ValueOutOfRange, "node.hospital.datasets.ward.memory");
         yield return Case(Patients("time-limit = 0s"), InputFaults.ValueOutOfRange,
             "node.hospital.datasets.ward.time-limit");
-        yield return Case(Hospital("", "privacy { policy = p.conf }"), NodeFaults.PolicyWithoutLedger,
+        yield return Case(Hospital("", "privacy { policy = p.conf }"), HospitalFaults.PolicyWithoutLedger,
             "node.hospital.privacy.ledger");
-        yield return Case(Hospital("", "privacy { ledger = p.ledger }"), NodeFaults.PolicyWithoutLedger,
+        yield return Case(Hospital("", "privacy { ledger = p.ledger }"), HospitalFaults.PolicyWithoutLedger,
             "node.hospital.privacy.policy");
         yield return Case(Hospital("", "privacy { epsilon = 1 }"), InputFaults.UnknownKey,
             "node.hospital.privacy.epsilon");
@@ -211,8 +210,7 @@ public sealed class NodeFileTests
         var plan = NodeFile.Read(Federation.NodeFile("berlin", Good));
 
         Assert.That(plan.Identity, Is.EqualTo(Federation.IdentityOf("berlin")));
-        Assert.That(plan.Hospital!.SecureSumsOnly, Is.True);
-        Assert.That(plan.Hospital.WithoutNoise, Is.EqualTo(WithoutNoise.Refuse), "a hospital without a policy");
+        Assert.That(plan.Hospital!.WithoutNoise, Is.EqualTo(WithoutNoise.Refuse), "a hospital without a policy");
     }
 
     [Test]
@@ -231,12 +229,12 @@ public sealed class NodeFileTests
     [TestCase("hospital", NodeRole.Hospital)]
     [TestCase("hospital-member", NodeRole.Hospital)]
     public void The_example_node_files_are_valid(string name, NodeRole role) =>
-        Assert.That(NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", $"{name}.conf")).Role, Is.EqualTo(role));
+        Assert.That(NodeFile.Read(Path.Combine(Checkout.Root, "hocon", $"{name}.conf")).Role, Is.EqualTo(role));
 
     [Test]
     public void The_example_hub_has_separate_ports_for_hospitals_operators_and_the_cluster()
     {
-        var hub = NodeFile.Read(Path.Combine(SampleData.Repository, "hocon", "member.conf")).Hub!;
+        var hub = NodeFile.Read(Path.Combine(Checkout.Root, "hocon", "member.conf")).Hub!;
         var (hospitals, operators) = (hub.Address!.Port, hub.Address.Port + 1);
 
         Assert.That(hub.Management!.Port, Is.Null, "The default is the hospitals' port plus one.");
@@ -245,7 +243,7 @@ public sealed class NodeFileTests
 
     [Test]
     public void A_missing_node_file_is_refused() =>
-        Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(NodeFaults.NodeFileMissing));
+        Assert.That(() => NodeFile.Read(Federation.PathOf("nowhere.conf")), Refused(RuntimeFaults.NodeFileMissing));
 
     [Test]
     public void A_node_with_the_identity_of_another_role_does_not_start()
@@ -253,7 +251,7 @@ public sealed class NodeFileTests
         var file = Federation.PathOf("hub", "as-hospital.conf");
         File.WriteAllText(file, $"node {{ role = hospital\n{Good} }}");
 
-        Assert.That(() => MemberIdentity.Open(NodeFile.Read(file), TimeProvider.System),
+        Assert.That(() => NodeFile.Read(file).OpenIdentity(TimeProvider.System),
             Refused(RuntimeFaults.IdentityOfAnotherRole));
     }
 
@@ -265,7 +263,7 @@ public sealed class NodeFileTests
         File.WriteAllText(file, $"node {{ role = hospital\n{Good} }}");
         var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(days));
 
-        Assert.That(Assert.Throws<FaultException>(() => MemberIdentity.Open(NodeFile.Read(file), clock))!.ExitCode,
+        Assert.That(Assert.Throws<FaultException>(() => NodeFile.Read(file).OpenIdentity(clock))!.ExitCode,
             Is.EqualTo(exit));
     }
 
@@ -276,7 +274,7 @@ public sealed class NodeFileTests
         var file = office.NodeFile("berlin", Good);
         File.Copy(office.KeyOf("paris"), office.KeyOf("berlin"), overwrite: true);
 
-        Assert.That(() => MemberIdentity.Open(NodeFile.Read(file), TimeProvider.System),
+        Assert.That(() => NodeFile.Read(file).OpenIdentity(TimeProvider.System),
             Refused(RuntimeFaults.KeyOfAnother));
     }
 
@@ -319,7 +317,7 @@ public sealed class NodeFileTests
     {
         var file = Federation.NodeFile("berlin", Good);
 
-        Assert.That(() => JobFile.Open(file, []), Refused(InputFaults.UnknownKey));
+        Assert.That(() => JobFile.Open(file, []).Read(), Refused(InputFaults.UnknownKey));
     }
 
     private static string Hub(string cluster) => $"node {{ role = hub, hub {{ cluster {{ {cluster} }} }} }}";

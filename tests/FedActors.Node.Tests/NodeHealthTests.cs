@@ -7,16 +7,17 @@ using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>What a node's management endpoint tells an operator and Prometheus.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed partial class NodeHealthTests : IAsyncDisposable
 {
     // All nodes of a test process share its meters. No other test has hospitals with these names.

@@ -2,11 +2,13 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using FedActors.Data;
+using FedActors.Node.Hosting;
 using FedActors.Node.Configuration;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>How the host starts and stops a node.</summary>
+[Category("Slow")]
 public sealed class NodeLifetimeTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -28,7 +30,7 @@ public sealed class NodeLifetimeTests
             },
         };
 
-        await Task.Run(() => Node.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Patience);
+        await Task.Run(() => NodeHost.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Patience);
 
         query.SetResult();
         Assert.That(plan.Data, Does.Not.Exist);

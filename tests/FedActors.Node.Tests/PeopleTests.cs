@@ -3,23 +3,22 @@ using System.Net.Http.Json;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Core.Faults;
-using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
-using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>People and invited members at the hub's public port: roles, revocations, and who did what.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class PeopleTests : IAsyncDisposable
 {
     private readonly SmallFederation _federation = new();

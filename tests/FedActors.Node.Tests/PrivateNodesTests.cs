@@ -2,16 +2,17 @@ using System.Text;
 using Akka.Actor;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Records;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Scheduling;
 using Microsoft.Data.Sqlite;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>Jobs with noise on nodes: each hospital's own policy and ledger decide.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class PrivateNodesTests : IAsyncDisposable
 {
-    private const string PlainToo = "\nsecure-sums-only = off";
     private const string Noise = "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }";
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
@@ -94,9 +95,10 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         foreach (var site in SmallFederation.Hospitals.Append("hub"))
             await _federation.StopAsync(site);
-        var plan = (await ViewJob(await _federation.StartHubWith("small"))).Plan!;
-        Assert.That(plan.Patients, Is.EqualTo(total));
-        Assert.That(PlanHash.Of(plan), Is.EqualTo(_federation.LedgerOf("paris").Grants.Single().PlanHash));
+        var run = (await ViewJob(await _federation.StartHubWith("small"))).Run!;
+        Assert.That(run.Job.Patients, Is.EqualTo(total));
+        var begun = new StudyBookFile(_federation.Office.PathOf("paris", "state")).Read().FindJob("study.small")!.Begun;
+        Assert.That(run.Hash, Is.EqualTo(begun!.Plan));
     }
 
     [Test]
@@ -117,9 +119,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         var counted = await EndOf(hub);
         Assert.That(counted.Stage, Is.EqualTo(JobStage.Done), counted.Reason);
-        Assert.That((await ViewJob(hub)).Job.Prepared!.Patients, Is.EqualTo(24));
 
-        _federation.WriteJob("given", "secure-aggregation { enabled = on }");
+        _federation.WriteJob("given");
         await _federation.SubmitAsync("given");
 
         Assert.That((await EndOf(hub)).Reason, Does.StartWith("its model is").And.EqualTo(counted.Reason));
@@ -146,11 +147,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     public async Task A_ledger_that_was_restored_between_two_jobs_is_refused_until_it_is_reconciled_by_a_new_hub_as_well(
         [Values] bool isStateDeleted)
     {
-        const string Plain = "secure-aggregation { enabled = off }\nprivacy { mode = patient-local, epsilon = 1 }";
-        _federation.WriteJob("first", Plain);
+        const string Cheap = "privacy { mode = patient-local, epsilon = 1 }";
+        _federation.WriteJob("first", Cheap);
         var hub = await _federation.StartHubWith("first");
         foreach (var hospital in SmallFederation.Hospitals)
-            await StartHospital(hospital, "secure-aggregation-required = off", keys: PlainToo);
+            await StartHospital(hospital, "");
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         var spent = _federation.LedgerOf("paris").Spent;
 
@@ -186,38 +187,38 @@ public sealed class PrivateNodesTests : IAsyncDisposable
             Directory.Delete(_federation.Office.PathOf("hub", "state"), recursive: true);
         }
 
-        async Task<Node> StartAll(string job)
+        async Task<NodeHost> StartAll(string job)
         {
-            _federation.WriteJob(job, Plain);
+            _federation.WriteJob(job, Cheap);
             var again = await _federation.StartHubWith(job);
             foreach (var hospital in SmallFederation.Hospitals)
-                await _federation.StartHospital(hospital, SmallFederation.PrivacySection + PlainToo);
+                await _federation.StartHospital(hospital, SmallFederation.PrivacySection);
             return again;
         }
     }
 
-    private static Task<SchedulerProtocol.Ended> EndOf(Node hub) =>
+    private static Task<SchedulerProtocol.Ended> EndOf(NodeHost hub) =>
         hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Deadline);
 
-    private static async Task<SchedulerProtocol.JobView> ViewJob(Node hub) =>
+    private static async Task<SchedulerProtocol.JobView> ViewJob(NodeHost hub) =>
         (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), Deadline)).Jobs.Single();
 
-    private Task<Node> StartHub(string keys)
+    private Task<NodeHost> StartHub(string keys)
     {
-        _federation.WriteJob(keys: $"secure-aggregation {{ enabled = on }}\n{keys}");
+        _federation.WriteJob(keys: keys);
         return _federation.StartHubWith("small");
     }
 
-    private Task<Node> StartHospital(string hospital, string rules, bool hasLedger = true, string keys = "")
+    private Task<NodeHost> StartHospital(string hospital, string rules, bool hasLedger = true)
     {
         _federation.WritePolicy(hospital, rules, hasLedger);
-        return _federation.StartHospital(hospital, SmallFederation.PrivacySection + keys);
+        return _federation.StartHospital(hospital, SmallFederation.PrivacySection);
     }
 
     private void ChangePolicy(string hospital, string rules) =>
         _federation.WritePolicy(hospital, rules, hasLedger: false);
 
-    private static async Task AwaitRoundsAsync(Node hub, long rounds)
+    private static async Task AwaitRoundsAsync(NodeHost hub, long rounds)
     {
         using var deadline = new CancellationTokenSource(Deadline);
         while (!((await ViewJob(hub)).Progress?.Committed >= rounds))

@@ -1,10 +1,10 @@
 using System.Text;
-using FedActors.Management;
+using FedActors.Node.Management;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 public sealed class RequestGuardTests
 {

@@ -3,9 +3,10 @@ using FedActors.Hospital.Records;
 using FedActors.Protocol.Identity;
 using Microsoft.Data.Sqlite;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>The way of a study on running nodes, with the commands that people type.</summary>
+[Category("Slow")]
 public sealed class StudyOnNodesTests : StudyFixture
 {
     [Test]
@@ -102,12 +103,11 @@ public sealed class StudyOnNodesTests : StudyFixture
     [Test]
     public async Task Audit_4_a_hub_that_has_lost_its_journal_cannot_spend_the_budget_of_a_job_again()
     {
-        const string Plain = "secure-sums-only = off";
         foreach (var hospital in SmallFederation.Hospitals)
-            Federation.WritePolicy(hospital, "secure-aggregation-required = off");
-        await StartAsync($"{SmallFederation.PrivacySection}, {Plain}");
+            Federation.WritePolicy(hospital);
+        await StartAsync(SmallFederation.PrivacySection);
         Propose("noisy",
-            "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+            "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
         ApproveEverywhere();
         var run = $"job run {In("noisy.conf")} --study trial --out {In("noisy")}";
         Research(run);

@@ -1,14 +1,15 @@
-using FedActors.Consoles;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
+using FedActors.Runtime.Membership;
 
-namespace FedActors.Hosting.Tests;
+namespace FedActors.Node.Tests;
 
 /// <summary>A hospital's node starts with a clock by which its study has ended.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class WrongClockTests : IAsyncDisposable
 {
     private readonly SmallFederation _federation = new();
@@ -80,7 +81,7 @@ public sealed class WrongClockTests : IAsyncDisposable
     }
 
     private static string[] ListSnapshots(NodePlan plan) =>
-        Directory.GetFiles(HospitalPatients.LocateSnapshots(plan).Path, "*.rows");
+        Directory.GetFiles(HospitalPatients.LocateSnapshots(plan.AsHospital()).Path, "*.rows");
 
     private NodePlan ApproveStudy(int daysLeft)
     {
@@ -93,7 +94,7 @@ public sealed class WrongClockTests : IAsyncDisposable
         var keys = MemberKey.List(study.Plan, berlin.Roster);
         var received = new StudyEvent.StudyReceived(earlier.GetUtcNow(), study) { Keys = keys };
         new StudyBookFile(plan.Data).Write(_ => received);
-        new DataOfficer(plan, "officer", earlier).Approve(study.Plan.Name);
+        new DataOfficer(plan.AsHospital(), "officer", earlier).Approve(study.Plan.Name);
         return plan;
     }
 }

@@ -48,8 +48,14 @@ public abstract class ActorTest : TestKitBase, IDisposable
                   circuit-breaker { max-failures = 1000000, call-timeout = 20s, reset-timeout = 30s }
                 }
                 """))
-            .WithFallback(Actors.Configuration.Reference.Config)
+            .WithFallback(FindJournal("FedActors.Hub.Scheduling.HubJournal, FedActors.Hub"))
+            .WithFallback(FindJournal("FedActors.Hospital.Agent.HospitalJournal, FedActors.Hospital"))
+            .WithFallback(Runtime.Hocon.Reference.Config)
             .WithFallback(DefaultConfig);
+
+    // A test project has the hub's events, the hospital's, both or neither.
+    private static Config FindJournal(string serializer) =>
+        Type.GetType(serializer)?.GetProperty("Config")!.GetValue(null) as Config ?? Config.Empty;
 
     private static string UniqueName() => $"test-{Environment.ProcessId}-{Interlocked.Increment(ref _systems)}";
 }

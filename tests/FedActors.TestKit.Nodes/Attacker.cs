@@ -5,7 +5,6 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
-using FedActors.Hub.Cluster;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Text;
-using FedActors.Simulation;
+using FedActors.Cli;
+using FedActors.CommandLine;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.TestKit;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using FedActors.Hosting;
+using FedActors.Node.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace FedActors.TestKit;
@@ -11,13 +11,13 @@ namespace FedActors.TestKit;
 /// </summary>
 public sealed class NodeHistory : ILoggerProvider, ILogger
 {
-    private static readonly ConditionalWeakTable<Node, NodeHistory> Histories = [];
+    private static readonly ConditionalWeakTable<NodeHost, NodeHistory> Histories = [];
 
     private readonly Channel<string> _lines = Channel.CreateBounded<string>(capacity: 1000);
 
     /// <summary>Completes when the node has logged a line with this text, now or earlier. It uses up the lines before.
     /// </summary>
-    public static async Task WaitFor(Node node, string text)
+    public static async Task WaitFor(NodeHost node, string text)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(120));
         var lines = Histories.GetValue(node, _ => throw new ArgumentException("Use SmallFederation.StartNode."))._lines;
@@ -28,7 +28,7 @@ public sealed class NodeHistory : ILoggerProvider, ILogger
         }
     }
 
-    public void AttachTo(Node node) => Histories.Add(node, this);
+    public void AttachTo(NodeHost node) => Histories.Add(node, this);
 
     public ILogger CreateLogger(string categoryName) => this;
 

@@ -1,20 +1,22 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using FedActors.Analyses;
+using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Client.Signing;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Data.Programs;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
-using FedActors.Hub.Api;
+using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
@@ -35,6 +37,7 @@ public sealed class OpenStudy(
     private const int UnplannedJobs = 1000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly ProgressLog Silent = new(_ => { }, TimeProvider.System);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, SignedJob> _trainings = [];
@@ -78,8 +81,7 @@ public sealed class OpenStudy(
     {
         try
         {
-            var submission = JobSubmission.Of(JobSubmission.ReadText(jobFile), jobFile, ProgramFiles.DigestOf);
-            ApproveText(submission.Reading(dataset, jobFile).Text);
+            ApproveIfTraining(Compile(jobFile));
         }
         catch (FaultException)
         {
@@ -90,14 +92,14 @@ public sealed class OpenStudy(
     /// <summary>Approves the study for the keys in the hospital's members file.</summary>
     public void ApproveAgain(string nodeFile)
     {
-        var node = NodeFile.Read(nodeFile);
+        var node = HospitalNode.Read(nodeFile);
         var keys = new DataOfficer(node, "officer", TimeProvider.System).Glance(name).NewKeysCode;
         new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }
             .Approve(name, UnplannedJobs, acceptsDifference: true);
     }
 
     /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
-    public Task ProposeAsync() => SendAsync((hub, _) => OperatorClient.AskAsync<StudyDetails>(hub,
+    public Task ProposeAsync() => SendAsync(hub => OperatorClient.AskAsync<StudyDetails>(hub,
         new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options)), CancellationToken.None));
 
     /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>
@@ -106,8 +108,7 @@ public sealed class OpenStudy(
     {
         await ProposeAsync();
         ApproveTraining(jobFile);
-        await SendAsync((hub, terminal) =>
-            new Researcher(hub, terminal).SubmitAsync(name, jobFile, text: null, CancellationToken.None));
+        await SendAsync(hub => new Researcher(hub, Silent).SubmitAsync(name, jobFile, CancellationToken.None));
     }
 
     /// <summary>
@@ -116,21 +117,25 @@ public sealed class OpenStudy(
     public SchedulerProtocol.Submit SignJob(string jobFile)
     {
         ApproveTraining(jobFile);
-        return new(SignText(File.ReadAllText(jobFile)), jobFile);
+        return new(Sign(Compile(jobFile)), jobFile);
     }
 
-    private SignedJob SignText(string text)
+    /// <summary>Signs any job, also one that no client would send.</summary>
+    public SignedJob Sign(CompiledJob job)
     {
         using var person = office.Open(LocalFederation.Researcher);
-        return SignedJob.Sign(Signed.Hash, text, person.Name, person.SiteKey);
+        return SignedJob.Sign(Signed.Hash, job, person.Name, person.SiteKey);
     }
 
-    private void ApproveText(string text)
+    /// <summary>Reads a job's file for this study, as a researcher's client does.</summary>
+    public CompiledJob Compile(string jobFile) => JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan).Job;
+
+    private void ApproveIfTraining(CompiledJob job)
     {
-        var plan = FederationJob.Parse(text, "job.conf").Within(name);
+        var canHoldRows = AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.CanHoldRows;
         lock (_gate)
         {
-            if (plan.TrainsWithoutNoise && _trainings.TryAdd(plan.Name, SignText(text)))
+            if (canHoldRows && _trainings.TryAdd(job.Terms.FullName, Sign(job)))
                 WriteDecisions();
         }
     }
@@ -169,18 +174,16 @@ public sealed class OpenStudy(
     }
 
     // A hub that is starting gives no sign when it is ready. So this asks until it answers.
-    private async Task SendAsync(Func<HubEndpoint, Terminal, Task> send)
+    private async Task SendAsync(Func<HubEndpoint, Task> send)
     {
-        var silent = Terminal.ConsoleOn(TextWriter.Null, plain: true, colours: false);
-        var terminal = new Terminal(silent, silent, IsLive: false, _ => null, TimeProvider.System);
         using var patience = new CancellationTokenSource(Patience);
         using var tries = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
         while (true)
         {
             try
             {
-                using var hub = await HubEndpoint.ConnectAsync(office.Researcher, terminal, CancellationToken.None);
-                await send(hub, terminal);
+                using var hub = await HubEndpoint.ConnectAsync(office.Researcher, Silent, CancellationToken.None);
+                await send(hub);
                 return;
             }
             catch (FaultException e)

@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
 using FedActors.Data;
+using FedActors.Data.Queries;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 
@@ -27,9 +30,6 @@ public sealed class PaperStudy
         Hub = new HubIdentity(hub.Key, roster);
         Signed = SignedStudy.Sign(roster.Federation, Plan("ward", roster.Hospitals), Author, _key);
     }
-
-    /// <summary>A job for tests that never read it.</summary>
-    public static SignedJob UnreadJob { get; } = new(Study: default, Text: "", Author, new Signature(new byte[64]));
 
     /// <summary>The hub, with the researcher among its members.</summary>
     public HubIdentity Hub { get; }
@@ -52,5 +52,22 @@ public sealed class PaperStudy
         return draft.Hash;
     }
 
-    public SchedulerProtocol.Submit Sign(string job) => new(SignedJob.Sign(Signed.Hash, job, Author, _key), "job.conf");
+    /// <summary>Compiles and signs the text of a job file, as a researcher's client does.</summary>
+    public SchedulerProtocol.Submit Sign(string job) =>
+        Sign(JobSubmission.Prepare(JobFile.Of(job, "job.conf", []), Signed.Plan).Job);
+
+    /// <summary>Puts a job into the study, and signs it.</summary>
+    public SchedulerProtocol.Submit Sign(CompiledJob job) =>
+        new(SignedJob.Sign(Signed.Hash, job.Within(Signed.Plan.Name), Author, _key), "job.conf");
+
+    /// <summary>The message that starts a job at a coordinator, with the approval of all hospitals.</summary>
+    public JobProtocol.StartJob Start(CompiledJob job, AnalysisFactory analyses)
+    {
+        var signed = Sign(job).Job;
+        var hospitals = Signed.Plan.Hospitals;
+        var approval = new StudyProtocol.Answer(signed.Hash, Verdict.Approved);
+        var consent = new Consent(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
+        return new JobProtocol.StartJob(AnalysisRun.Open(signed.Job, analyses), hospitals, GlobalModel.None,
+            new JobProtocol.JobOrigin(Signed, signed), consent);
+    }
 }

@@ -1,5 +1,7 @@
 using FedActors.Hospital.Agent;
+using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 
@@ -8,13 +10,20 @@ namespace FedActors.TestKit;
 /// <summary>The bytes that real nodes store and send, for tests that do not reference Akka.</summary>
 public static class RealFormats
 {
-    private static readonly JournalSerializer Journal = new(null!);
+    private static readonly HubJournal AtHub = new(null!);
+    private static readonly HospitalJournal AtHospital = new(null!);
 
-    public static (string Manifest, byte[] Bytes) WriteEvent(object @event) =>
-        (Journal.Manifest(@event), Journal.ToBinary(@event));
+    public static (string Manifest, byte[] Bytes) WriteEvent(object @event)
+    {
+        JournalSerializer journal = @event is MaskingEvent ? AtHospital : AtHub;
+        return (journal.Manifest(@event), journal.ToBinary(@event));
+    }
 
-    public static object ReadEvent((string Manifest, byte[] Bytes) stored) =>
-        Journal.FromBinary(stored.Bytes, stored.Manifest);
+    public static object ReadEvent((string Manifest, byte[] Bytes) stored)
+    {
+        JournalSerializer journal = HubJournal.Records.Find(stored.Manifest) is null ? AtHospital : AtHub;
+        return journal.FromBinary(stored.Bytes, stored.Manifest);
+    }
 
     public static (string Manifest, byte[] Bytes) WriteMessage(IWireMessage message) =>
         (WireSerializer.ManifestOf(message), WireSerializer.Write(message));

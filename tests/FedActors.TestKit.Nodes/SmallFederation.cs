@@ -3,21 +3,21 @@ using System.Data;
 using System.Data.Common;
 using Akka.Actor;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
-using FedActors.Hosting;
+using FedActors.Node.Hosting;
 using FedActors.Hub.Cluster;
-using FedActors.Hub.Jobs;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;
-using FedActors.Simulation;
+using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 
@@ -45,7 +45,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public const string Dictionary =
         "dictionary { x { type = number, minimum = 0, maximum = 10, step = 1 }, y { type = boolean } }";
 
-    private readonly Dictionary<string, Node> _nodes = [];
+    private readonly Dictionary<string, NodeHost> _nodes = [];
 
     public Office Office { get; } = new(hospitals.Length > 0 ? hospitals : Hospitals);
 
@@ -198,7 +198,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <inheritdoc cref="WriteHub"/>
     /// <returns>The hub's node, once it leads and accepts hospitals.</returns>
-    public async Task<Node> StartHub(string section, string node = "")
+    public async Task<NodeHost> StartHub(string section, string node = "")
     {
         var hub = await StartAsync(WriteHub(section, node));
         await hub.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(60));
@@ -207,7 +207,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>Starts the hub, and submits a job that <see cref="WriteJob"/> has written.</summary>
     /// <inheritdoc cref="StartHub"/>
-    public async Task<Node> StartHubWith(string job, string section = "", string node = "")
+    public async Task<NodeHost> StartHubWith(string job, string section = "", string node = "")
     {
         var hub = await StartHub(section, node);
         await SubmitAsync(job);
@@ -217,12 +217,12 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <summary>Submits a job that <see cref="WriteJob"/> has written, as its researcher would.</summary>
     public Task SubmitAsync(string job) => Study.SubmitAsync(Office.PathOf("hub", $"{job}.conf"));
 
-    public Task<Node> StartHospital(string hospital, string section = "", string heldOut = "false") =>
+    public Task<NodeHost> StartHospital(string hospital, string section = "", string heldOut = "false") =>
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
 
     /// <summary>Starts a hospital that holds patients out. Only seven patients of all hospitals have the outcome, so
     /// its policy allows jobs with <c>minimum-count = 1</c>.</summary>
-    public Task<Node> StartHoldingOut(string hospital, string heldOut)
+    public Task<NodeHost> StartHoldingOut(string hospital, string heldOut)
     {
         WritePolicy(hospital, "without-noise = any-hospitals, minimum-count = 1", !File.Exists(LedgerFile(hospital)));
         return StartHospital(hospital, PrivacySection, heldOut);
@@ -249,21 +249,15 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>
     public static Task<string> Simulated(string job) => Simulated(
-        FederationJob.Parse(File.ReadAllText(job), job, [.. Hospitals.Select(name => new HospitalId(name))]),
+        JobFile.Open(job, []).Compile(),
         [.. Hospitals.Select(name => KeyValuePair.Create(new HospitalId(name), (ITrainer)TrainerOf(name)))]);
 
     /// <summary>SHA-256 of the model that these trainers train in a simulation.</summary>
     public static async Task<string> Simulated(
-        JobPlan plan, ImmutableArray<KeyValuePair<HospitalId, ITrainer>> trainers)
+        CompiledJob job, ImmutableArray<KeyValuePair<HospitalId, ITrainer>> trainers)
     {
-        string? model = null;
-        await using var federation = InProcessFederation.Start(plan, trainers, SimulationStorage.InMemory, null);
-        await federation.RunAsync(plan, PlanHash.Of(plan), [.. trainers.Select(pair => pair.Key)], message =>
-        {
-            if (message is JobProtocol.JobFinished finished)
-                model = finished.Model.ToString();
-        }, CancellationToken.None);
-        return model!;
+        var hospitals = trainers.ToDictionary(pair => pair.Key, IHospitalData (pair) => new TrainerData(pair.Value));
+        return (await InProcessFederation.AnalyseAsync(job, hospitals)).Result.WeightsSha256!;
     }
 
     // The same patients in the same order as at the hospital's node.
@@ -286,7 +280,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         await node!.DisposeAsync();
     }
 
-    public async Task<Node> StartAsync(string file)
+    public async Task<NodeHost> StartAsync(string file)
     {
         Study.Approve(file);
         var node = await StartNode(NodeFile.Read(file));
@@ -295,10 +289,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     /// <summary>Starts a node as its program does.</summary>
-    public static async Task<Node> StartNode(NodePlan plan, TimeProvider? clock = null)
+    public static async Task<NodeHost> StartNode(NodePlan plan, TimeProvider? clock = null)
     {
         var log = new NodeHistory();
-        var node = await Node.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind, log);
+        var node = await NodeHost.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind, log);
         log.AttachTo(node);
         return node;
     }

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using FedActors.Hosting;
+using FedActors.Node.Hosting;
 
 namespace FedActors.TestKit;
 
@@ -14,7 +14,7 @@ public abstract class StudyFixture
     [TearDown]
     public async Task StopNodesAsync() => await Federation.DisposeAsync();
 
-    protected async Task<Node> StartAsync(string section = "", string hubSection = "", string node = "")
+    protected async Task<NodeHost> StartAsync(string section = "", string hubSection = "", string node = "")
     {
         var hub = await Federation.StartHub(hubSection, node);
         foreach (var hospital in SmallFederation.Hospitals)

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Protocol.Messages;
@@ -20,9 +19,9 @@ public static class Training
 
     public static JobTrainer.Train TaskFor(RoundProtocol.RoundOffered offer, GlobalModel model)
     {
-        var run = new AnalysisRun(offer.Plan, TrainingRounds.Alone(offer.Plan));
-        var step = new TrainingStep(offer.Plan, offer.Id.Round);
-        return new(offer, new RoundTask(run, State.Empty, step, offer.Cohort) { Model = model }, default);
+        var run = AnalysisRun.Open(offer.Job, Plans.OnlyTraining);
+        var state = run.Start(GlobalModel.None) with { Weights = model, Sums = offer.Id.Round - 1 };
+        return new(offer, run.PlanRound(state, offer.Cohort), default);
     }
 
     public static ITrainer FindTrainer(this HospitalSite site) => ((TrainerData)site.Data).Trainer;

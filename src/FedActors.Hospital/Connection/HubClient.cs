@@ -203,7 +203,7 @@ public sealed class HubClient : IHubClient
                 new HubException(new Fault(HospitalFaults.FileNotOffered,
                 "The hub does not offer or expect this file.", $"{_hub}",
                 "Ignore this error if it happens once. The round may be over."), isFinal: true),
-            HttpStatusCode.InternalServerError => new HubException(new Fault(HospitalFaults.EndpointFailed,
+            HttpStatusCode.InternalServerError => new HubException(new Fault(RuntimeFaults.EndpointFailed,
                 "An unexpected error occurred at the hub (HTTP status 500).", $"{_hub}",
                 "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
             var status => Unreadable($"The answer has the status {(int)status}."),

@@ -2,7 +2,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Faults;
 
-/// <summary>The faults that Hospital finds.</summary>
+/// <summary>Faults of a hospital's policy, records, approvals and connection.</summary>
 public static class HospitalFaults
 {
     /// <summary>The file contains a section or key that belongs to another kind of node. For example, a hub's file has
@@ -117,12 +117,6 @@ public static class HospitalFaults
     /// expired.</summary>
     /// <remedy>Ask the federation's office for the reason.</remedy>
     public static readonly FaultNumber HospitalNotAdmitted = new(7172, ExitCode.CannotConnect);
-
-    /// <summary>The hub answered a hospital or a command with an HTTP status of 500 or more, and gave no
-    /// reason.</summary>
-    /// <remedy>Read the hub's log. It names the cause of each status 500 as [FA-9001](#fa-9001-unexpected). If the log
-    /// has no such line, another program answers at this address. A hospital tries again by itself.</remedy>
-    public static readonly FaultNumber EndpointFailed = new(7180, ExitCode.Failed);
 
     /// <summary>The folder <c>studies</c> in the node's data folder holds the studies and the officer's decisions, in
     /// <c>book.jsonl</c> and <c>book.head</c>. A file or a line is missing, damaged or cannot be written. A missing

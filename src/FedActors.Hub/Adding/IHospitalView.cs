@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Hub.Adding;
 
-/// <summary>What a hub knows of its hospitals at this moment. The defaults describe hospitals that never go away.</summary>
+/// <summary>What a hub knows of its hospitals at this moment. The defaults describe hospitals that never go away.
+/// </summary>
 public interface IHospitalView
 {
     /// <summary>The current hospitals of the federation, sorted.</summary>
@@ -26,7 +26,7 @@ public interface IHospitalView
     ImmutableHashSet<HospitalId> Suspended => [];
 
     /// <summary>The hospital's connection, for operators.</summary>
-    SchedulerProtocol.HospitalView Describe(HospitalId hospital) =>
+    HospitalView Describe(HospitalId hospital) =>
         new(hospital, ExplainAbsence(hospital) is null, null, null);
 
     /// <summary>How long an open round waits for an absent hospital.</summary>

@@ -4,12 +4,12 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using FedActors.Core.Faults;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Hub.Api;
@@ -114,7 +114,7 @@ public static class CommandGuard
     {
         var caller = hub.Caller;
         if (!action.Roles.Contains(caller.Role))
-            return new Fault(HubFaults.RoleRefused,
+            return new Fault(RuntimeFaults.RoleRefused,
                 $"The role {Names.Of(caller.Role)} may not run '{action.Command}'.", caller.Name,
                 $"Use the identity of a person with one of these roles: {ListRoles(action)}.");
         // An expired file may still name a revoked person. People can then only help to replace the file.
@@ -128,7 +128,7 @@ public static class CommandGuard
     // If the hub did not answer in time, a change may still take effect. Its entry stays "begun".
     private static bool IsOutcome(FaultException refused, HubAction action)
     {
-        if (refused.Faults[0].Number == HubFaults.NodeNotLeading)
+        if (refused.Faults[0].Number == RuntimeFaults.NodeNotLeading)
             return action.IsJournaled;
         return refused.Faults[0].Number != JobFaults.HubNotReady;
     }

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
-using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using static FedActors.Runtime.Commands.OperatorRequest;
@@ -86,6 +86,6 @@ internal static class MemberCommands
     private static string Day(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 
     private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(
-        new Fault(HubFaults.NodeNotLeading, "This node cannot answer for the hub.", "",
+        new Fault(RuntimeFaults.NodeNotLeading, "This node cannot answer for the hub.", "",
             "Run the command at a node with the role coordinator. 'cluster show' lists the nodes."));
 }

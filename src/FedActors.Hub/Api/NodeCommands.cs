@@ -1,4 +1,5 @@
 using FedActors.Core.Faults;
+using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
@@ -85,10 +86,10 @@ internal static class NodeCommands
         return Task.FromResult(new OperatorReply(new NodeListing([.. documents]), text));
     }
 
-    private static HospitalStatus Describe(SchedulerProtocol.HospitalView one) =>
+    private static HospitalStatus Describe(HospitalView one) =>
         new($"{one.Hospital}", one.IsAttached, one.Suspended, one.LastHeard, one.Version);
 
-    private static string State(SchedulerProtocol.HospitalView one)
+    private static string State(HospitalView one)
     {
         if (one.Suspended is not null)
             return "suspended";

@@ -5,14 +5,15 @@ using Akka.Actor;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Hub.Adding;
-using FedActors.Hub.Cluster;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 
@@ -173,12 +174,12 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         }, cancel);
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
-    public async Task<JobProtocol.RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    public async Task<RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
     {
         if (job.Stage != JobStage.Running)
             return null;
-        var question = new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RoundStatusWanted());
-        return await AskAsync<JobProtocol.IJobMessage>(question, cancel) as JobProtocol.RoundStatus;
+        var question = new SchedulerProtocol.Ask(job.Job.Name, new RoundStatusWanted());
+        return await AskAsync<IWireMessage>(question, cancel) as RoundStatus;
     }
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
@@ -239,7 +240,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         try
         {
             answer = Scheduler.IsNobody()
-                ? new HubLeader.NotLeading(IsBeginning: false)
+                ? new SchedulerProtocol.NotLeading(IsBeginning: false)
                 : await Scheduler.Ask<object>(
                     question, _last.IsSilent || Storage() is not null ? ShortPatience : patience, cancel);
             _last.IsSilent = false;
@@ -251,8 +252,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         }
         return answer switch
         {
-            HubLeader.NotLeading { IsBeginning: true } => throw NotReady(),
-            HubLeader.NotLeading => throw new FaultException(NotLeading()),
+            SchedulerProtocol.NotLeading { IsBeginning: true } => throw NotReady(),
+            SchedulerProtocol.NotLeading => throw new FaultException(NotLeading()),
             BlobProtocol.Missing missing => throw new FaultException(new Fault(
                 FileFaults.BlobDamaged, $"The model {missing.Name} is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
@@ -276,10 +277,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
-        ? new Fault(HubFaults.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
+        ? new Fault(RuntimeFaults.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
             "Run the command on the leader's machine, or connect to it with "
                 + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
-        : new Fault(HubFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
+        : new Fault(RuntimeFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
             "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
 
     // Two commands may write these values at the same time. Either value is correct.

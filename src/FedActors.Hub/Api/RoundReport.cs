@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -40,7 +41,7 @@ public static class RoundReport
 
     /// <summary>The job's open round, or the reason why the job waits.</summary>
     public static OperatorReply Now(
-        SchedulerProtocol.View view, SchedulerProtocol.JobView job, JobProtocol.RoundStatus? open, Fault? storage) =>
+        SchedulerProtocol.View view, SchedulerProtocol.JobView job, RoundStatus? open, Fault? storage) =>
         open is not null
             ? new(Document(open),
                 $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Describe(open.Phase)}"
@@ -59,7 +60,7 @@ public static class RoundReport
     /// <param name="warning">What is wrong with the whole job; null if nothing is.</param>
     public static OperatorReply Explain(
         SchedulerProtocol.View view, SchedulerProtocol.JobView job, int round, JobProtocol.JobRecords records,
-        JobProtocol.RoundStatus? open, DateTimeOffset now, bool isLast, string? warning = null)
+        RoundStatus? open, DateTimeOffset now, bool isLast, string? warning = null)
     {
         List<string> lines = warning is null ? [] : [warning];
         var failures = records.Failures.Where(failure => failure.Id.Round == round).ToArray();
@@ -178,7 +179,7 @@ public static class RoundReport
         { } past => $"{(long)past.TotalHours} h ago",
     };
 
-    private static OpenRound Document(JobProtocol.RoundStatus open) => new(
+    private static OpenRound Document(RoundStatus open) => new(
         open.Id.Round, open.Id.Attempt, open.Phase.ToString(), open.OpenedAt, open.Deadline,
         Replies.ListNames(open.Cohort), Replies.ListNames(open.Ready), [.. open.Dropped.Select(Document)]);
 

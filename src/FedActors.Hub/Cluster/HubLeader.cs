@@ -40,12 +40,6 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
     /// <summary>Leader → requester.</summary>
     public sealed record Leading(long Epoch) : INoSerializationVerificationNeeded;
 
-    /// <summary>
-    /// Leader → requester. The request was refused and changed nothing, because this node runs no job scheduler.
-    /// </summary>
-    /// <param name="IsBeginning">This node has the lead, but is still waiting for its database.</param>
-    public sealed record NotLeading(bool IsBeginning) : INoSerializationVerificationNeeded;
-
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
     /// <param name="Analyses">As <see cref="HubServices.Analyses"/>.</param>
@@ -143,7 +137,7 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             else if (message is WhenLeading or SchedulerProtocol.WhenEnded || _isLeading && !_isLate)
                 Stash.Stash();
             else
-                Sender.Tell(new NotLeading(_isLeading));
+                Sender.Tell(new SchedulerProtocol.NotLeading(_isLeading));
         });
     }
 

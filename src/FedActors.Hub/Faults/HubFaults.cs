@@ -2,7 +2,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Hub.Faults;
 
-/// <summary>The faults that Hub finds.</summary>
+/// <summary>Faults of rounds, jobs and commands that only the hub finds.</summary>
 public static class HubFaults
 {
     /// <summary><c>fedactors audit verify</c> found a changed event in a job's journal, an event that does not follow
@@ -69,22 +69,10 @@ public static class HubFaults
     /// resume</c>.</remedy>
     public static readonly FaultNumber JobAborted = new(7097, ExitCode.Failed);
 
-    /// <summary>The command was sent to a node that is not the leader of the hub. Only the leader accepts commands for
-    /// jobs and hospitals. Nothing was changed. The exit code is 3.</summary>
-    /// <remedy>Send the command to the node that the message names. <c>fedactors cluster show</c> works at every node.
-    /// If it shows no leader, most of the hub's nodes are away or a new leader is taking over.</remedy>
-    public static readonly FaultNumber NodeNotLeading = new(7102, ExitCode.NotReady);
-
     /// <summary>The job has not committed a round yet, so it has no model or no journal. Or its stored model does not
     /// match this federation any more.</summary>
     /// <remedy>Wait until a round is committed (<c>fedactors rounds watch</c>), then try again.</remedy>
     public static readonly FaultNumber NothingCommitted = new(7161, ExitCode.NotReady);
-
-    /// <summary>The caller's role may not run this command. The hub's own machine has the role operator. The hub
-    /// journals the refusal. The exit code is 2.</summary>
-    /// <remedy>Name the identity folder of a person with the right role, with <c>--identity</c> or
-    /// <c>FEDACTORS_IDENTITY</c>.</remedy>
-    public static readonly FaultNumber RoleRefused = new(7206, ExitCode.Refused);
 
     /// <summary>The person has reached one of the hub's [quotas](operations.md#quotas). The hub has not stored the
     /// request.</summary>

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Hub.Adding;
-using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 
@@ -66,7 +65,7 @@ public sealed class RemoteHospitals(
 
     public long CountSumBytesSent(string job) => Files?.CountSumBytesSent(job) ?? 0;
 
-    public SchedulerProtocol.HospitalView Describe(HospitalId hospital) =>
+    public HospitalView Describe(HospitalId hospital) =>
         new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
         {
             Version = VersionOf(hospital),

@@ -3,6 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
+using FedActors.Hub.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -117,10 +118,10 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.ModelWanted when _state.Model != default:
                 Effects.Forward(Peer.Blobs, new BlobProtocol.Get(_state.Model), asker);
                 break;
-            case JobProtocol.RoundStatusWanted when _attempt is not null:
+            case RoundStatusWanted when _attempt is not null:
                 Effects.Forward(_attempt.Supervisor, question, asker);
                 break;
-            case JobProtocol.ModelWanted or JobProtocol.RoundStatusWanted:
+            case JobProtocol.ModelWanted or RoundStatusWanted:
                 Effects.Send(asker, new JobProtocol.NoRound());
                 break;
         }

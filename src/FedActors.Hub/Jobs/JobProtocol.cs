@@ -71,19 +71,8 @@ public static class JobProtocol
     /// coordinator answers with <see cref="NoRound"/>.</summary>
     public sealed record ModelWanted : IJobMessage;
 
-    /// <summary>Anyone → coordinator. Asks for the state of the open round.</summary>
-    public sealed record RoundStatusWanted : IJobMessage;
-
     /// <summary>Coordinator → requester. There is no such round.</summary>
     public sealed record NoRound : IJobMessage;
-
-    /// <summary>Supervisor → requester.</summary>
-    /// <param name="Ready">Hospitals whose update is ready.</param>
-    /// <param name="Dropped">Hospitals that have dropped out so far.</param>
-    public sealed record RoundStatus(
-        RoundId Id, RoundPhase Phase, DateTimeOffset OpenedAt, DateTimeOffset Deadline,
-        ImmutableArray<HospitalId> Cohort,
-        ImmutableArray<HospitalId> Ready, ImmutableArray<Dropout> Dropped) : IJobMessage;
 
     /// <summary>Coordinator → submitter. The job is durable; <paramref name="Committed"/> are the
     /// rounds it already has.</summary>

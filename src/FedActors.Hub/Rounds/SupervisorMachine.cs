@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -115,8 +114,8 @@ public sealed class SupervisorMachine : StateMachine
             case BlobProtocol.Failed failed:
                 Abort(FileFaults.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
                 break;
-            case JobProtocol.RoundStatusWanted:
-                Effects.Send(sender, new JobProtocol.RoundStatus(
+            case RoundStatusWanted:
+                Effects.Send(sender, new RoundStatus(
                     _id, Phase, _state.OpenedAt, _deadline.At ?? _state.Deadline, _state.Cohort, [.. _trained],
                     [.. _state.Dropped.Values]));
                 break;

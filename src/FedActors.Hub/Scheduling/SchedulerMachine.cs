@@ -442,7 +442,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     }
 
     // The coordinator lives only for this question.
-    private Peer.Child AskJournal(string job, JobProtocol.IJobMessage question, Peer asker)
+    private Peer.Child AskJournal(string job, IWireMessage question, Peer asker)
     {
         var reader = NameChild("reader");
         Effects.Add(new StartCoordinator(reader, job));

@@ -91,6 +91,12 @@ public static class SchedulerProtocol
     /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
     public sealed record Refused(ImmutableArray<Fault> Faults);
 
+    /// <summary>
+    /// Leader → requester. The request was refused and changed nothing, because this node runs no job scheduler.
+    /// </summary>
+    /// <param name="IsBeginning">This node has the lead, but is still waiting for its database.</param>
+    public sealed record NotLeading(bool IsBeginning);
+
     /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
     public sealed record ViewWanted;
 
@@ -122,20 +128,11 @@ public static class SchedulerProtocol
         public JobProgress? Progress { get; init; }
     }
 
-    /// <param name="LastHeard">Null if the hospital has sent nothing since the hub's start.</param>
-    /// <param name="Suspended">Why the hospital is suspended. Null if it is not.</param>
-    public sealed record HospitalView(
-        HospitalId Hospital, bool IsAttached, DateTimeOffset? LastHeard, string? Suspended)
-    {
-        /// <summary>The version of the hospital's software; empty if it has not connected yet.</summary>
-        public string Version { get; init; } = "";
-    }
-
     /// <summary>
     /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by
     /// <see cref="Refused"/> if there is no such job.
     /// </summary>
-    public sealed record Ask(string Job, JobProtocol.IJobMessage Question) : IJobCommand;
+    public sealed record Ask(string Job, IWireMessage Question) : IJobCommand;
 
     /// <summary>Operator → scheduler. Asks for the result of a job that is done. The blob store answers.</summary>
     public sealed record ResultWanted(string Job) : IJobCommand;

@@ -2,7 +2,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Faults;
 
-/// <summary>The faults that Node finds.</summary>
+/// <summary>Faults of a node's file, start, ports, health and backups.</summary>
 public static class NodeFaults
 {
     /// <summary><c>fedactors config validate</c> read a file that has no <c>node</c>, <c>job</c> or <c>policy</c>
@@ -26,14 +26,6 @@ public static class NodeFaults
     /// about the management endpoint, set another port in <c>node.hub.management.port</c> or
     /// <c>node.hospital.management.port</c>.</remedy>
     public static readonly FaultNumber PortInUse = new(7023, ExitCode.Failed);
-
-    /// <summary><c>fedactors</c> cannot reach the hub's management endpoint. The hub is not running, the endpoint is
-    /// turned off, or another program uses the port. If the hub is frozen, the command reports this error after 30
-    /// seconds. The exit code is 5.</summary>
-    /// <remedy>Name your identity folder with <c>--identity</c>, and check the network and <c>HTTPS_PROXY</c>. Or run
-    /// the command on the hub's machine. The hub's log shows the port. Give the address with <c>--node</c> or in the
-    /// environment variable <c>FEDACTORS_NODE</c>.</remedy>
-    public static readonly FaultNumber EndpointUnreachable = new(7090, ExitCode.CannotConnect);
 
     /// <summary>The node stopped by itself because it could not continue. A hub's node was removed by the other nodes
     /// or was replaced while it was suspended, or a member lost its hub. A hospital in the cluster also stops a minute

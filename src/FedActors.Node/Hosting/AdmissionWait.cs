@@ -5,7 +5,7 @@ using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Hosting;
+namespace FedActors.Node.Hosting;
 
 /// <summary>Holds back a node that starts before the office has admitted it. The node then goes on by itself.</summary>
 internal static class AdmissionWait

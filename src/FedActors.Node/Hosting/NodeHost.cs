@@ -3,13 +3,12 @@ using Akka.Hosting;
 using FedActors.Data;
 using FedActors.Hospital.Consoles;
 using FedActors.Hub.Api;
-using FedActors.Management;
-using FedActors.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
-using FedActors.Node.Hosting;
+using FedActors.Node.Management;
+using FedActors.Node.Monitoring;
+using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;
@@ -17,7 +16,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Hosting;
+namespace FedActors.Node.Hosting;
 
 /// <summary>
 /// A hub or a hospital on .NET's Generic Host. The host handles signals. It starts the role, the actors and then the
@@ -184,11 +183,11 @@ public sealed class NodeHost : IAsyncDisposable
         {
             await _host.StartAsync();
         }
-        catch (Exception e) when (PortFaults.FindCause(e) is { } cause)
+        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
         {
             // The actor system opens the cluster's port when it is created. The management port comes last.
             if (_system is null && Cluster is not null)
-                throw PortFaults.Explain(cause, Cluster.Self.Port);
+                throw PortTrouble.Explain(cause, Cluster.Self.Port);
             if (_system is not null && Services.GetService<ManagementEndpoint>() is { } closed)
                 throw closed.Explain(cause);
             throw;

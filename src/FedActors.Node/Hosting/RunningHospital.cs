@@ -5,10 +5,9 @@ using FedActors.Hospital.Agent;
 using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
-using FedActors.Monitoring;
 using FedActors.Node.Monitoring;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Hosting;

@@ -1,10 +1,10 @@
 using FedActors.Hospital.Officer;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Hosting;
+namespace FedActors.Node.Hosting;
 
 /// <summary>
 /// Saves the node's running time, and deletes the snapshots of studies whose end is confirmed. It does so at the

@@ -1,4 +1,4 @@
-namespace FedActors.Hosting;
+namespace FedActors.Node.Hosting;
 
 /// <summary>Notices the end of the parent process. The system closes its pipes, even after a kill.</summary>
 internal static class StandardInput

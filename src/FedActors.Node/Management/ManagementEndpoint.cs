@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using FedActors.Hub.Rounds;
-using FedActors.Monitoring;
+using FedActors.Node.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Microsoft.AspNetCore.Builder;
@@ -20,7 +20,7 @@ using Microsoft.Extensions.Hosting;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 
-namespace FedActors.Management;
+namespace FedActors.Node.Management;
 
 /// <summary>
 /// Offers <c>/livez</c>, <c>/readyz</c>, and <c>/metrics</c> for Prometheus. A hub also offers the

@@ -13,7 +13,7 @@ using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace FedActors.Management;
+namespace FedActors.Node.Management;
 
 /// <summary>
 /// The operator commands as minimal APIs at <c>/fed/GROUP/NAME</c>. GET reads, and takes its request from the query.

@@ -1,6 +1,6 @@
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Management;
+namespace FedActors.Node.Management;
 
 /// <summary>
 /// The <see cref="OperatorRoutes"/> at the hub's public port, where the port has identified the person. Also offers

@@ -8,7 +8,7 @@ using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Management;
+namespace FedActors.Node.Management;
 
 /// <summary>Refuses requests that a web page could have sent, and answers each failure with a numbered fault.</summary>
 internal sealed class RequestGuard(RequestDelegate next, NodePlan plan, ILogger<RequestGuard> log)

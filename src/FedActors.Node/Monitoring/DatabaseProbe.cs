@@ -3,7 +3,7 @@ using Akka.Actor;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Storage;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Asks the database whether it works now. The node's last write can be long ago.</summary>
 internal static class DatabaseProbe

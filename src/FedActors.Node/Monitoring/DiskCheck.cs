@@ -1,9 +1,8 @@
 using FedActors.Node.Configuration;
-using FedActors.Node.Monitoring;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks the free space for the data folder.</summary>
 internal sealed class DiskCheck(NodePlan plan) : FaultCheck

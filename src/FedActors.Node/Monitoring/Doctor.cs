@@ -279,7 +279,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         catch (TaskCanceledException)
         {
             Add("management port", Health.Fail, $"The node runs, but does not answer on {endpoint}.",
-                NodeFaults.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
+                RuntimeFaults.EndpointUnreachable, "Read the node's log. If the node is frozen, start it again.");
         }
     }
 

@@ -4,7 +4,7 @@ using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Warns once a day before the node's certificate or its members file expires.</summary>
 internal sealed class ExpiryReminder(MemberIdentity identity, ActorSystem system, TimeProvider clock)

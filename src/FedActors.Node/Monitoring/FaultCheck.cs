@@ -1,7 +1,7 @@
 using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>A health check whose reasons are numbered faults.</summary>
 internal abstract class FaultCheck : IHealthCheck

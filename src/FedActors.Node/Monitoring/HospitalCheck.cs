@@ -2,10 +2,10 @@ using Akka.Actor;
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using FedActors.Runtime.Faults;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks a hospital's contact with the hub, its database, its studies, its policy and its ledger.</summary>
 internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorSystem system, TimeProvider clock)

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using System.Net.NetworkInformation;
 using Akka.Actor;
 using FedActors.Core.Faults;
-using FedActors.Hub.Faults;
+using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
+using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Roles;
+using FedActors.Runtime.Faults;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks a hub's port for hospitals, its database and its job scheduler.</summary>
 internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clock) : FaultCheck
@@ -38,7 +39,7 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         {
             Connections = [];
             // A node that could take over is ready while another node leads.
-            if (e.Faults[0].Number != HubFaults.NodeNotLeading || !hub.Operators.Nodes().Any(node => node.IsLeader))
+            if (e.Faults[0].Number != RuntimeFaults.NodeNotLeading || !hub.Operators.Nodes().Any(node => node.IsLeader))
                 faults.AddRange(e.Faults);
         }
     }
@@ -47,6 +48,6 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(listener => listener.Port == port);
 
     // A suspended hospital is not attached to any round, but it can be connected.
-    private bool IsConnected(SchedulerProtocol.HospitalView hospital, TimeSpan patience) => hospital.IsAttached
+    private bool IsConnected(HospitalView hospital, TimeSpan patience) => hospital.IsAttached
         || hospital.Suspended is not null && clock.GetUtcNow() - hospital.LastHeard <= patience;
 }

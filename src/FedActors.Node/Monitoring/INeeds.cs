@@ -1,4 +1,4 @@
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Finds what waits for a person at this node. The webhook and the metrics both report it.</summary>
 internal interface INeeds

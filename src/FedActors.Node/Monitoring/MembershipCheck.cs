@@ -1,7 +1,7 @@
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Checks that the node's certificate and its members file are valid.</summary>
 internal sealed class MembershipCheck(MemberIdentity identity, TimeProvider clock) : FaultCheck

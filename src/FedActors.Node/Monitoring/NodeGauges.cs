@@ -5,12 +5,12 @@ using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
-using FedActors.Roles;
+using FedActors.Node.Roles;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Microsoft.Extensions.Hosting;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Measures a node for Prometheus. No number and no label comes from patients.</summary>
 /// <param name="hub">Null at a hospital.</param>

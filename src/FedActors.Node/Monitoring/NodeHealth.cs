@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Runs the node's health checks. They run only on request, so an idle node stays idle.</summary>
 public sealed class NodeHealth(HealthCheckService checks)

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Roles;
+using FedActors.Node.Roles;
+using FedActors.Runtime.Faults;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>A hub's jobs that wait, or whose round takes very long. A paused job needs nobody.</summary>
 internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) : INeeds
@@ -23,7 +23,7 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
             var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
             return [.. view.Jobs.Select(Describe).OfType<Need>()];
         }
-        catch (FaultException e) when (e.Faults[0].Number == HubFaults.NodeNotLeading)
+        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.NodeNotLeading)
         {
             return [];
         }

@@ -2,7 +2,7 @@ using FedActors.Hospital.Officer;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Studies;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>The studies and the jobs that wait for a hospital's data officer.</summary>
 internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INeeds

@@ -7,7 +7,7 @@ using FedActors.Runtime.Storage;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Monitoring;
+namespace FedActors.Node.Monitoring;
 
 /// <summary>Posts one message for each <see cref="Need"/> to <c>node.webhook</c>. A file remembers what the receiver
 /// has accepted. So a restart loses no message. A restarted hub may report a stuck job again.</summary>

@@ -5,7 +5,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>Keeps other nodes out of this node's data folder.</summary>
 internal sealed class DataFolder(NodePlan plan, MemberIdentity identity) : IDisposable

@@ -26,7 +26,7 @@ using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>A hospital's node: its patients, policy, ledger, agent and connection to the hub.</summary>
 internal sealed class HospitalRole : IRole

@@ -19,7 +19,7 @@ using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Logging;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>A node of the hub. It coordinates jobs, opens sums, or does both.</summary>
 internal sealed class HubRole : IRole
@@ -161,9 +161,9 @@ internal sealed class HubRole : IRole
             _port = await HospitalPort.OpenAsync(
                 _hub.ListenBeside(address), address.Port, _identity, gateway, files, _clock, system.Log, services);
         }
-        catch (Exception e) when (PortFaults.FindCause(e) is { } cause)
+        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
         {
-            throw PortFaults.Explain(cause, address.Port);
+            throw PortTrouble.Explain(cause, address.Port);
         }
     }
 

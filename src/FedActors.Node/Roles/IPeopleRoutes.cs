@@ -2,7 +2,7 @@ using FedActors.Hub.Api;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>Offers the hub's commands to people at the hub's public port.</summary>
 internal interface IPeopleRoutes

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using FedActors.Runtime.Storage;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>
 /// The work of a node: hub or hospital. The constructor checks the role's input before it changes the data folder.

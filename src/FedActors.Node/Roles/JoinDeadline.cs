@@ -3,7 +3,7 @@ using Akka.Cluster;
 using Akka.Event;
 using FedActors.Runtime.Transport;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>
 /// Stops a node that does not join the hub's other nodes in time, so that it can be started again. If no other node

@@ -8,7 +8,7 @@ using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>
 /// A hospital asks for a new certificate in time. A node of a hub's cluster fetches a newer members file from the other

@@ -4,7 +4,7 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 
-namespace FedActors.Roles;
+namespace FedActors.Node.Roles;
 
 /// <summary>Follows a hospital's policy file while its node runs. Thread-safe.</summary>
 /// <param name="first">The policy that the node has started with, and its ledger.</param>

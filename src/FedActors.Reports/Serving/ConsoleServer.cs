@@ -44,8 +44,8 @@ public sealed class ConsoleServer : IAsyncDisposable
         AddServices(builder.Services.AddSingleton(console).AddSingleton(clock));
         _app = builder.Build();
         _app.Use(GuardAsync).UseRouting().UseAuthentication().Use(RequireLoginAsync);
-        MapAsset("/style.css", "text/css", Assets.Read("report.css") + Assets.Read("console.css"));
-        MapAsset("/live.js", "text/javascript", Assets.Read("live.js"));
+        MapAsset("/style.css", "text/css", EmbeddedFiles.Read("report.css") + EmbeddedFiles.Read("console.css"));
+        MapAsset("/live.js", "text/javascript", EmbeddedFiles.Read("live.js"));
         _app.MapPost("/logout", LogOutAsync);
         door.MapLogin(_app);
         console.MapPages(_app);

@@ -20,7 +20,7 @@ public sealed partial class Visit(HttpContext context)
     // A report has its style in the page, and no script.
     private static readonly string ReportPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; "
         + "form-action 'none'; style-src 'sha256-"
-        + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(Assets.Read("report.css"))))}'";
+        + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(EmbeddedFiles.Read("report.css"))))}'";
 
     public static Fault UnknownPage { get; } = new(
         ConsoleFaults.PageUnknown, "There is no such page.", "", "Begin at the link that 'fedactors console' prints.");

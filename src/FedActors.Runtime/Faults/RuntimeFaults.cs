@@ -2,10 +2,10 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Runtime.Faults;
 
-/// <summary>The faults that Runtime finds.</summary>
+/// <summary>Faults of files of settings, databases, identities and connections. Nodes and clients share them.</summary>
 public static class RuntimeFaults
 {
-    /// <summary>The job file is not valid HOCON. A brace, bracket or quote is missing or extra, or a comma is in the
+    /// <summary>A job, study, policy or dictionary file is not valid HOCON. A brace, bracket or quote is missing or extra, or a comma is in the
     /// wrong place.</summary>
     /// <remedy>Check the line that the message names. Inside a list, put each section on its own lines, without commas
     /// between sections.</remedy>
@@ -280,4 +280,30 @@ public static class RuntimeFaults
     /// <remedy>Set <c>self</c> to the <c>host:port</c> at which other nodes reach this node. List only nodes that may
     /// lead in <c>nodes</c>.</remedy>
     public static readonly FaultNumber NodeOfItsOwn = new(7160, ExitCode.BadInput);
+
+    /// <summary><c>fedactors</c> cannot reach the hub's management endpoint. The hub is not running, the endpoint is
+    /// turned off, or another program uses the port. If the hub is frozen, the command reports this error after 30
+    /// seconds. The exit code is 5.</summary>
+    /// <remedy>Name your identity folder with <c>--identity</c>, and check the network and <c>HTTPS_PROXY</c>. Or run
+    /// the command on the hub's machine. The hub's log shows the port. Give the address with <c>--node</c> or in the
+    /// environment variable <c>FEDACTORS_NODE</c>.</remedy>
+    public static readonly FaultNumber EndpointUnreachable = new(7090, ExitCode.CannotConnect);
+
+    /// <summary>The command was sent to a node that is not the leader of the hub. Only the leader accepts commands for
+    /// jobs and hospitals. Nothing was changed. The exit code is 3.</summary>
+    /// <remedy>Send the command to the node that the message names. <c>fedactors cluster show</c> works at every node.
+    /// If it shows no leader, most of the hub's nodes are away or a new leader is taking over.</remedy>
+    public static readonly FaultNumber NodeNotLeading = new(7102, ExitCode.NotReady);
+
+    /// <summary>The caller's role may not run this command. The hub's own machine has the role operator. The hub
+    /// journals the refusal. The exit code is 2.</summary>
+    /// <remedy>Name the identity folder of a person with the right role, with <c>--identity</c> or
+    /// <c>FEDACTORS_IDENTITY</c>.</remedy>
+    public static readonly FaultNumber RoleRefused = new(7206, ExitCode.Refused);
+
+    /// <summary>The hub answered a hospital or a command with an HTTP status of 500 or more, and gave no
+    /// reason.</summary>
+    /// <remedy>Read the hub's log. It names the cause of each status 500 as [FA-9001](#fa-9001-unexpected). If the log
+    /// has no such line, another program answers at this address. A hospital tries again by itself.</remedy>
+    public static readonly FaultNumber EndpointFailed = new(7180, ExitCode.Failed);
 }

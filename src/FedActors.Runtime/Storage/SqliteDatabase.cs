@@ -24,6 +24,9 @@ public class SqliteDatabase : StateDatabase
 
     protected override string Provider => ProviderName;
 
+    /// <summary>A new database that lives as long as one of its connections is open.</summary>
+    public static SqliteDatabase InSharedMemory() => new($"Data Source={Guid.NewGuid()};Mode=Memory;Cache=Shared");
+
     /// <summary>Opens or creates the SQLite file in WAL mode. Call this before any actor needs it.</summary>
     /// <exception cref="FaultException">The file cannot be opened or written, or has another format.</exception>
     public static SqliteDatabase Open(string path)

@@ -1,6 +1,6 @@
 using FedActors.Node.Configuration;
-using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Tests.Configuration;
 
@@ -12,14 +12,14 @@ public sealed class ConfigFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Test]
-    public void The_shipped_node_files_and_job_files_are_valid()
+    public void The_shipped_node_files_are_valid_and_a_job_file_is_recognised()
     {
         var hocon = Path.Combine(Checkout.Root, "hocon");
         foreach (var node in (string[])["coordinator", "member", "hospital", "hospital-member"])
-            Assert.That(ConfigFile.Check(Path.Combine(hocon, $"{node}.conf"), _ => default), Is.EqualTo("node"), node);
+            Assert.That(ConfigFile.Check(Path.Combine(hocon, $"{node}.conf")), Is.EqualTo("node"), node);
         foreach (var job in Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
             SearchOption.AllDirectories))
-            Assert.That(ConfigFile.Check(job, _ => default), Is.EqualTo("job"), job);
+            Assert.That(ConfigFile.Check(job), Is.EqualTo("job"), job);
     }
 
     [Test]
@@ -30,22 +30,21 @@ public sealed class ConfigFileTests : IDisposable
                 + "\"0.0.0.0\" } } }");
 
         Assert.That(Faults(), Is.EquivalentTo((FaultNumber[])
-            [InputFaults.UnknownKey, InputFaults.UnknownKey, InputFaults.WrongType, NodeFaults.EndpointNotProtected]));
+            [InputFaults.UnknownKey, InputFaults.UnknownKey, InputFaults.WrongType, RuntimeFaults.EndpointNotProtected]));
     }
 
     [TestCase("", "FA-1060")]
     [TestCase("nodes { }", "FA-1060")]
-    [TestCase("job { name = j, patient = 3 }", "FA-1003")]
     [TestCase("policy { scope = s, nominal-patients = 10, modes = [none] }", "FA-1007")]
-    public void A_wrong_file_of_any_kind_is_refused(string text, FaultNumber number)
+    public void A_wrong_file_of_any_kind_is_refused(string text, string code)
     {
         File.WriteAllText(_file, text);
-        Assert.That(Faults(), Does.Contain(number));
+        Assert.That(Faults().Select(number => number.Code()), Does.Contain(code));
     }
 
     private FaultNumber[] Faults()
     {
-        var refused = Assert.Throws<FaultException>(() => ConfigFile.Check(_file, _ => default))!;
+        var refused = Assert.Throws<FaultException>(() => ConfigFile.Check(_file))!;
         Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.BadInput));
         Assert.That(refused.Faults.Select(fault => fault.Fix), Has.None.Empty);
         return [.. refused.Faults.Select(fault => fault.Number)];

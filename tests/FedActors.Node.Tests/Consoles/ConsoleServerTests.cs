@@ -1,12 +1,13 @@
 using System.Net;
-using FedActors.Consoles;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Consoles;
+using FedActors.Reports.Serving;
+using FedActors.Runtime.Membership;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Time.Testing;
 
-namespace FedActors.Hosting.Tests.Consoles;
+namespace FedActors.Node.Tests.Consoles;
 
 /// <summary>The checks that every request to a console passes.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]

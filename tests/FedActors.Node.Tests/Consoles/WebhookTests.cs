@@ -2,11 +2,12 @@ using System.Net;
 using System.Text.Json.Nodes;
 using FedActors.Simulation.Rehearsals;
 
-namespace FedActors.Hosting.Tests.Consoles;
+namespace FedActors.Node.Tests.Consoles;
 
 /// <summary>People hear when they are needed.</summary>
 // All nodes of a test process share its meters.
 [NonParallelizable]
+[Category("Slow")]
 public sealed class WebhookTests : StudyFixture
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);

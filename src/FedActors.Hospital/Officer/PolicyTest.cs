@@ -1,0 +1,83 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Hospital.Officer;
+
+/// <summary>Checks a job against every rule of a policy, before anybody submits the job.</summary>
+public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
+{
+    // A sum counts the patients before the training begins. The hospital checks this rule then.
+    private const string RuleOfCountedPatients = "maximum-l2-per-patient";
+
+    /// <summary>The hospitals of a round; null if they are not known.</summary>
+    public int? Invited { get; init; }
+
+    /// <summary>The job's model as its sums will decide it; null if that is not known.</summary>
+    public IJobModel? Decided { get; init; }
+
+    /// <summary>The path of the hospital's privacy ledger. Null: the budget counts as unspent.</summary>
+    public string? Ledger { get; init; }
+
+    /// <summary>One verdict for each rule. The hospital would take part if there is no refusal.</summary>
+    /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
+    public List<RuleVerdict> Judge(DateTimeOffset now)
+    {
+        var verdicts = PolicyRules.Check(policy, job, Invited).Select(ApplyKnowledge).ToList();
+        if (PolicyRules.CheckWeight(policy, FindWeightCap()) is { Refusal: not null } weight)
+            verdicts.Add(weight);
+        if (policy.Updates is { } limits && job.Limits.IsExact)
+            verdicts.Add(PolicyRules.CheckSize(limits, job.Limits));
+        if (job.Job.HasNoise)
+            verdicts.Add(CheckBudget(now));
+        return verdicts;
+    }
+
+    private RuleVerdict ApplyKnowledge(RuleVerdict verdict)
+    {
+        if (Decided is not null && policy.Updates is { } limits)
+            return limits.Training.Check(Decided).FirstOrDefault(known => known.Rule == verdict.Rule, verdict);
+        if (job.Job.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
+            return verdict with { Asked = "no number of patients (job.patients)", Refusal = null };
+        return verdict;
+    }
+
+    private int? FindWeightCap()
+    {
+        if (job.Job.HasNoise)
+            return job.Limits.Noise.Min(noise => noise.WeightCap);
+        return job.Limits.CanHoldRows ? job.Job.Settings.SecureAggregation.WeightCap : null;
+    }
+
+    private RuleVerdict CheckBudget(DateTimeOffset now)
+    {
+        var reading = Ledger is null
+            ? new LedgerReading(PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
+            : LedgerReading.Of(Ledger);
+        var prices = job.Limits.Noise.Select(noise => Invited is { } count ? noise.Price(count) : noise.Price()).ToList();
+        var cost = prices is [var only] ? only.Cost : job.Price(Invited);
+        var spent = reading.Ledger?.Spent.ToString() ?? "unknown";
+        var refusal = reading.Damage ?? TryCharges(reading.Ledger!, prices, now);
+        return new RuleVerdict("epsilon-lifetime", $"{cost}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
+    }
+
+    // The ledger's answer to the first round of each step. Nothing is written.
+    private PrivacyRefusal? TryCharges(PrivacyLedger ledger, List<PrivacyTerms> prices, DateTimeOffset now)
+    {
+        if (ledger.Scope != policy.Scope)
+            return new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope);
+        foreach (var (step, terms) in prices.Index())
+        {
+            var grant = new CanonicalWriter("FA/policy-test/v1").Digest(job.Hash).Int32(step).Seal();
+            var decision = ledger.Charge(new ChargeRequest(job.Job.Name, grant, 1, 1, terms), policy.Lifetime, now);
+            if (decision is LedgerDecision.Refused refused)
+                return refused.Reason;
+            ledger = ((LedgerDecision.Accepted)decision).Next;
+        }
+        return null;
+    }
+}

@@ -1,0 +1,102 @@
+using System.Text.Json;
+using Akka.Actor;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Storage;
+using Microsoft.Extensions.Time.Testing;
+
+namespace FedActors.Hub.Tests.Api;
+
+/// <summary>Commands at a hub whose scheduler answers as the test says.</summary>
+public sealed class OperatorHubTests : ActorTest
+{
+    private static readonly SignedJob Signed = MadeUpHub.SignJob(new CohortRules());
+    private static readonly Fault Full = new(RuntimeFaults.DiskLow, "The disk is full.", "", "Free some space.");
+
+    [Test]
+    public async Task A_hub_whose_journal_fails_answers_from_memory_with_the_reason()
+    {
+        var (hub, scheduler) = StartHub(JobStage.Running, fault: null);
+        Assert.That(await Text(hub, new OperatorRequest.ListJobs()), Does.Contain("running").And.Not.Contain("disk"));
+
+        scheduler.Tell(PoisonPill.Instance);
+        var failing = hub with { Storage = () => Full };
+
+        Assert.That(await Text(failing, new OperatorRequest.ListJobs()),
+            Does.Contain("small").And.Contain("The disk is full. Free some space."));
+        Assert.That(await Text(failing, new OperatorRequest.ExplainRound()),
+            Is.EqualTo("Job small waits: The disk is full. Free some space."));
+        var refused = Assert.ThrowsAsync<FaultException>(() => Text(failing, new OperatorRequest.PauseJob("small")))!;
+        Assert.That(refused.ToString(), Does.Contain("FA-7098").And.Contain("The disk is full."));
+    }
+
+    [Test]
+    public void A_job_that_fails_as_soon_as_it_is_submitted_fails_the_command_with_its_own_fault()
+    {
+        var fault = new Fault(StudyFaults.ApprovalRefused, "The officer has refused.", "job.name", "Ask the officer.");
+        var (hub, _) = StartHub(JobStage.Failed, fault);
+        var signed = JsonSerializer.Serialize(Signed, StudyJson.Options);
+        var asAuthor = hub with { Caller = new Caller(Signed.Author, Role.Researcher) };
+
+        var failed = Assert.ThrowsAsync<FaultException>(() => Text(asAuthor, new OperatorRequest.SubmitJob(signed)))!;
+
+        var received = FailureReply.From(failed).ToException();
+        Assert.That(received.Faults, Is.EqualTo((Fault[])[fault]));
+        Assert.That(received.ExitCode, Is.EqualTo(ExitCode.Refused));
+    }
+
+    [Test]
+    public async Task A_flood_of_commands_is_refused_until_the_hour_ends()
+    {
+        var clock = new FakeTimeProvider();
+        var hub = new OperatorHub(ActorRefs.Nobody, () => [], clock) { Caller = new Caller("eve", Role.Researcher) };
+        var export = new HubAction("job export", "small", [Role.Researcher], IsJournaled: true);
+        for (var k = 0; k < 1000; k++)
+            await ExportAsync(hub);
+
+        var refused = Assert.ThrowsAsync<FaultException>(() => ExportAsync(hub))!;
+
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(HubFaults.QuotaReached));
+        Assert.That(await ExportAsync(hub with { Caller = new Caller("ada", Role.Researcher) }), Is.True);
+        clock.Advance(TimeSpan.FromHours(1));
+        Assert.That(await ExportAsync(hub), Is.True);
+
+        Task<bool> ExportAsync(OperatorHub by) => CommandGuard.RunAsync(by, export, () => Task.FromResult(true));
+    }
+
+    private (OperatorHub Hub, IActorRef Scheduler) StartHub(JobStage stage, Fault? fault)
+    {
+        var job = new ScheduledJob(
+            "small", Signed, DateTimeOffset.UnixEpoch, JobStage.Waiting, $"{fault}", false)
+        {
+            Readers = [default],
+            Fault = fault,
+        };
+        var view = new SchedulerProtocol.View([new SchedulerProtocol.JobView(job, stage, () => null)], []);
+        var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
+        return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
+    }
+
+    private static async Task<string> Text(OperatorHub hub, OperatorRequest request)
+    {
+        await foreach (var reply in HubCommands.RunAsync(hub, request, CancellationToken.None))
+            return reply.Text;
+        throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
+    }
+
+    private sealed class Scheduler : ReceiveActor
+    {
+        public Scheduler(SchedulerProtocol.View view)
+        {
+            Receive<SchedulerProtocol.ViewWanted>(_ => Sender.Tell(view));
+            Receive<SchedulerProtocol.Submit>(_ => Sender.Tell(new SchedulerProtocol.Accepted("small", WasNew: true)));
+        }
+    }
+}

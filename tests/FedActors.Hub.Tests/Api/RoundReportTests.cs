@@ -1,0 +1,146 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Hub.Api;
+using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Faults;
+
+namespace FedActors.Hub.Tests.Api;
+
+public sealed class RoundReportTests
+{
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
+    private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
+
+    private static readonly Fault Full =
+        new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "", "Free it.");
+
+    [Test]
+    public void A_job_that_waits_says_the_true_reason_and_the_remedy()
+    {
+        var (first, second) = (Job("first", JobStage.Waiting), Job("second", JobStage.Waiting));
+        var view = View([first, second], attached: true);
+        Assert.That(RoundReport.Waiting(view, first, Full), Is.EqualTo($"Job first waits: {Full.What} {Full.Fix}"));
+        Assert.That(RoundReport.Waiting(view, second, null), Does.StartWith("Job second begins soon"));
+        Assert.That(RoundReport.Waiting(View([first], attached: false), first, null),
+            Does.Contain("Away: berlin, paris"));
+        var away = View([first], attached: false);
+        away = away with { Hospitals = [away.Hospitals[0] with { Suspended = "audit" }, away.Hospitals[1]] };
+        Assert.That(RoundReport.Waiting(away, first, null), Does.EndWith("'hospitals resume': berlin. Away: paris"));
+
+        var told = Job("first", JobStage.Waiting, "another set of hospitals");
+        Assert.That(RoundReport.Waiting(View([told], attached: true), told, null),
+            Does.Contain("another set of hospitals"));
+        var paused = Job("first", JobStage.Paused, "maintenance");
+        view = View([paused, second], attached: true);
+        Assert.That(RoundReport.Waiting(view, paused, Full),
+            Does.Contain("'job resume first'").And.Contain("maintenance"));
+        Assert.That(RoundReport.Waiting(view, second, null), Does.StartWith("Job second begins soon"));
+    }
+
+    [Test]
+    public void A_job_that_has_just_begun_is_not_said_to_wait() => Assert.That(
+        RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting), null),
+        Is.EqualTo("Job first is between two rounds, or its result is being signed."));
+
+    [Test]
+    public void Progress_shows_the_round_its_elapsed_time_and_the_time_per_round()
+    {
+        var job = Job("first", JobStage.Running) with
+        {
+            Progress = new JobProgress(11, Now, TimeSpan.FromSeconds(2)),
+        };
+        Assert.That(RoundReport.Progress(job, Now.AddMinutes(5)),
+            Is.EqualTo("round 12 of 60 for 5 min, 2.0 s a round"));
+        Assert.That(RoundReport.Progress(job with { Stage = JobStage.Done }, Now),
+            Is.EqualTo("11 of 60 rounds, 2.0 s a round"));
+        Assert.That(RoundReport.Progress(Job("first", JobStage.Waiting), Now), Is.Empty);
+    }
+
+    [Test]
+    public void Similar_attempts_are_reported_once_and_a_suspended_hospital_is_shown_as_suspended()
+    {
+        var failures = Enumerable.Range(1, 12).Select(attempt => new FederationEvent.AttemptFailed(
+            Now, new RoundId("first", 1, attempt),
+            attempt < 12 ? SumFaults.SecaggTooFew : HubFaults.TooFewHospitals,
+            "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")])).ToImmutableArray();
+        var job = Job("first", JobStage.Failed, "over");
+
+        string Text(bool isLast) => RoundReport.Explain(
+            View([job], attached: true, "new scanner"), job, 1, new JobProtocol.JobRecords([], failures), null, Now,
+            isLast).Text;
+
+        Assert.That(Text(isLast: false), Does.Contain("Attempts 1 to 11 failed, FA-5001")
+            .And.Contain("Attempt 12 failed, FA-4001"));
+        Assert.That(Text(isLast: false).Split('\n'), Has.Length.LessThan(12));
+        Assert.That(Text(isLast: true), Does.Not.Contain("1 to 11").And.Contain("Attempt 12"));
+        Assert.That(Text(isLast: true),
+            Does.Contain("It is suspended: new scanner").And.Contain("'hospitals resume paris'"));
+    }
+
+    [Test]
+    public void A_round_that_waits_for_an_absent_hospital_says_when_it_goes_on_and_who_is_left_out()
+    {
+        var job = Job("first", JobStage.Running, "The job trains without rome.");
+        var open = new RoundStatus(
+            new RoundId("first", 1, 1), RoundPhase.Training, Now, Now.AddHours(1), [Berlin, Paris], [], []);
+        var view = View([job], attached: false) with { Patience = TimeSpan.FromSeconds(30) };
+
+        string Text(int seconds) => RoundReport.Explain(
+            view, job, 1, new JobProtocol.JobRecords([], []), open, Now.AddSeconds(seconds), false).Text;
+
+        Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is away, last heard 5 s ago")
+            .And.Contain("continues without this one after 30 s").And.Contain("without rome"));
+        Assert.That(Text(seconds: 31), Does.Contain("too few, so the round waits until its deadline"));
+    }
+
+    [Test]
+    public void A_round_report_says_that_a_disconnected_hospital_is_away()
+    {
+        var record = new FederationEvent.AttemptFailed(Now, new RoundId("first", 1, 1), HubFaults.TooFewHospitals,
+            "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")]);
+        var job = Job("first", JobStage.Failed, "over");
+
+        var text = RoundReport.Explain(
+            View([job], attached: false), job, 1, new JobProtocol.JobRecords([], [record]), null, Now, false).Text;
+
+        Assert.That(text, Does.Contain("The hospital is away.").And.Contain("Start the hospital's node"));
+    }
+
+    [Test]
+    public void A_round_shows_failed_programs_instead_of_a_false_loss_and_the_hospitals_evaluation()
+    {
+        var record = new RoundRecord(new RoundId("first", 3, 1), [Berlin, Paris], [], default)
+        {
+            Loss = 4.25,
+            Failed = 1,
+            Iteration = 2,
+            Figures = [new RoundFigure(RoundFigure.ByHospitals, "AUROC", 0.8125, """{"auroc":0.8125,"n":60}""")],
+        };
+
+        var line = RoundReport.Line(record);
+
+        Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
+            .And.Contain("AUROC 0.8125 of the model of training round 1"));
+        Assert.That(((int)line.ReadJson()["failed"]!, (double)line.ReadJson()["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
+    }
+
+    private static SchedulerProtocol.JobView Job(string name, JobStage stage, string reason = "")
+    {
+        var signed = MadeUpHub.SignJob(new CohortRules { Minimum = 2 });
+        var journaled = stage == JobStage.Running ? JobStage.Waiting : stage;
+        var job = new ScheduledJob(name, signed, Now, journaled, reason, IsToEnd: false);
+        var run = AnalysisRun.Open(OneCount.Compile(new CohortRules()), _ => new OneCount { Rounds = 60 });
+        return new SchedulerProtocol.JobView(job, stage, () => run);
+    }
+
+    private static SchedulerProtocol.View View(ImmutableArray<SchedulerProtocol.JobView> jobs, bool attached, string? suspended = null) =>
+        new(jobs, [new(Berlin, attached, Now, null), new(Paris, attached, Now, suspended)]);
+}

@@ -1,0 +1,28 @@
+using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Policy;
+
+namespace FedActors.Node.Tests.Configuration;
+
+public sealed class SampleLimitsTests
+{
+    [Test]
+    public void Every_sample_keeps_the_limits_of_a_policy_that_only_allows_training_without_noise()
+    {
+        var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = true };
+        var samples = Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf", SearchOption.AllDirectories)
+            .Select(sample => JobFile.Open(sample, [])).Where(file => file.Trains).ToList();
+
+        Assert.That(samples, Has.Count.GreaterThan(4));
+        foreach (var sample in samples)
+        {
+            // A simulation counts the patients. No sample has fewer.
+            var job = sample.Read();
+            job = job with { Settings = job.Settings with { Patients = 100 } };
+            var verdicts = PolicyRules.Check(limits, AnalysisRun.Open(job.Compile(), TrainKind.Outline));
+
+            Assert.That(verdicts.Where(verdict => verdict.Refusal is not null), Is.Empty, sample.Path);
+        }
+    }
+}

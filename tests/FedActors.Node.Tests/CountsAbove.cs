@@ -1,0 +1,97 @@
+using FedActors.Analyses.Questions;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Node.Tests;
+
+/// <summary>The keys of <c>analysis = counts-above</c>.</summary>
+public sealed record CountsAboveSettings
+{
+    [Setting("A patient counts as high from this value of x on.", Maximum = 10)]
+    public int Threshold { get; init; } = 5;
+}
+
+/// <summary>An analysis that only this assembly knows: how many patients have a low x, and how many a high one.
+/// </summary>
+public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
+{
+    public override string Name => "counts-above";
+
+    public override string Summary => "Counts the patients below and above a threshold.";
+
+    protected override bool AllowsNoise => true;
+
+    /// <summary>The text of a job file with noise.</summary>
+    public static string WriteJob(string name) => $$"""
+        job {
+          name = {{name}}, analysis = counts-above, threshold = 8, dataset = ward
+          privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }
+          {{SmallFederation.Dictionary}}
+        }
+        """;
+
+    protected override IAnalysis Create(CountsAboveSettings settings, JobContext job) =>
+        new Counting(new SumStep("count", job, new Question(settings.Threshold)));
+
+    [Finding("counts-above")]
+    private sealed record Counts(double Low, double High);
+
+    private sealed class Counting(SumStep step) : IAnalysis
+    {
+        public Disclosure Limits { get; } = new(MostRounds: 1)
+        {
+            Columns = ["x"],
+            Sums = ["two counts"],
+            Noise = step.Noise is { } noise ? [noise] : [],
+        };
+
+        public Step? NextStep(State state) => state.Sums == 0 ? step : null;
+
+        public State Fold(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
+
+        public JobResult Finish(State state, JobResult result)
+        {
+            var (low, high) = state.Find<Counts>()!;
+            return result.Add(new ResultTable("counts", ["x", "patients"], [new(["low"], [low]), new(["high"], [high])]));
+        }
+    }
+
+    private sealed record Question(int Threshold) : ITableQuestion
+    {
+        public int Length => 2;
+
+        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+        {
+            foreach (var cell in ListCells(patients))
+                answer.Span[cell]++;
+            return ValueTask.CompletedTask;
+        }
+
+        public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
+            new(new OneCellEach(ListCells(patients)));
+
+        private int[] ListCells(JobPatients patients)
+        {
+            var x = patients.Train.Table.Find("x")!;
+            return [.. patients.Train.FirstRows.Select(row => x.Number(row) >= Threshold ? 1 : 0)];
+        }
+    }
+
+    private sealed class OneCellEach(int[] cells) : IClipsPatients
+    {
+        public int Patients => cells.Length;
+
+        public ValueTask ClippedSumAsync(
+            ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
+            CancellationToken stop)
+        {
+            sum.Span.Clear();
+            foreach (var patient in patients.Span)
+                sum.Span[cells[patient]] += Math.Min(1, clip);
+            return ValueTask.CompletedTask;
+        }
+    }
+}

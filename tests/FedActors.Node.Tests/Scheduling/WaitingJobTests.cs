@@ -1,0 +1,175 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.TestKit;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Federation;
+
+namespace FedActors.Node.Tests.Scheduling;
+
+/// <summary>Six hospitals belong to the federation, and rome is away.</summary>
+public sealed class WaitingJobTests : VirtualTimeTest
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly HospitalId Rome = new("rome");
+
+    private ImmutableArray<HospitalId> _members =
+        [new("berlin"), new("madrid"), new("milan"), new("paris"), Rome, new("zurich")];
+    private RemoteHospitals _hospitals = null!;
+    private Func<HospitalId, StudyProtocol.Answer, StudyProtocol.Answer?> _answer = (_, approval) => approval;
+    private PaperStudy _study = null!;
+    private IActorRef _gateway = ActorRefs.Nobody;
+    private TestProbe _blobs = null!;
+    private IActorRef _scheduler = ActorRefs.Nobody;
+
+    [SetUp]
+    public void Start()
+    {
+        _blobs = CreateTestProbe();
+        _gateway = Sys.ActorOf(
+            ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
+        _study = new PaperStudy(ThrowawayConsortium.Of(_members).Hub);
+        _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
+        _hospitals.Open(_gateway);
+        Hear();
+        var hub = new HubServices(_hospitals, _blobs, new ModelCaches(), Clock, _study.Hub, CreateAnalysis);
+        _scheduler = Sys.ActorOf(JobScheduler.Props(hub));
+        _scheduler.Tell(new SchedulerProtocol.Propose(_study.Signed), TestActor);
+        ExpectMsg<SchedulerProtocol.Accepted>();
+    }
+
+    [Test]
+    public async Task An_exact_job_waits_for_an_absent_hospital_until_its_deadline_and_names_it()
+    {
+        await SubmitAsync("exact");
+        await LookAsync();
+        // The coordinator reads its journal on another thread, and then reports whom it needs.
+        Assert.That(() => Jobs()[0].Job.Reason, Does.Contain("rome (away)").After(60_000, 50));
+        await LookAsync();
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
+
+        Advance(TimeSpan.FromMinutes(30));
+        await LookAsync();
+
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)").And.Contain("job.cohort.patience"));
+    }
+
+    [Test]
+    public async Task A_job_that_an_absent_hospital_blocks_says_so_when_it_is_submitted()
+    {
+        _answer = (_, approval) => approval with { NeedsAll = true };
+
+        Assert.That(
+            (await SubmitAsync("small")).Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
+        await LookAsync();
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
+    }
+
+    [Test]
+    public async Task A_hospital_that_does_not_answer_holds_no_job_up()
+    {
+        _answer = (hospital, approval) => hospital == _members[0] ? null : approval;
+
+        await SubmitAsync("small");
+
+        for (var look = 0; look < 8; look++)
+            await LookAsync();
+        await BeginsAsync("small");
+    }
+
+    [Test]
+    public async Task A_job_waits_for_officers_longer_than_for_absent_hospitals()
+    {
+        _answer = (_, approval) => approval with { Verdict = Verdict.Pending, Reason = "It waits for the officer." };
+        await SubmitAsync("small");
+
+        Advance(TimeSpan.FromHours(1));
+        Hear();
+        await LookAsync();
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("It waits for the officer"));
+
+        _answer = (_, approval) => approval;
+        for (var look = 0; look < 5; look++)
+            await LookAsync();
+        await BeginsAsync("small");
+    }
+
+    [Test]
+    public async Task A_job_whose_hospital_is_away_keeps_no_other_job_waiting()
+    {
+        var first = await SubmitAsync("first", "cohort.require = [rome]");
+        Assert.That(first.Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
+        await SubmitAsync("second");
+
+        await BeginsAsync("second");
+        Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
+    }
+
+    [Test]
+    public async Task A_job_that_needs_a_revoked_hospital_fails_and_says_how_to_continue()
+    {
+        await SubmitAsync("small", "cohort.require = [rome]");
+
+        _members = _members.Remove(Rome);
+        await LookAsync();
+        await LookAsync();
+
+        var job = Jobs()[0];
+        Assert.That(job.Stage, Is.EqualTo(JobStage.Failed));
+        Assert.That(job.Job.Reason, Does.Contain("requires 'rome'").And.Contain("start-from = small"));
+        Assert.That(job.Run, Is.Not.Null, "the next job starts from its model");
+    }
+
+    private static IAnalysis CreateAnalysis(JobContext job)
+    {
+        if (job.ShortName != "exact")
+            return Plans.OnlyTraining(job);
+        return new OlderThanMean().Create(job with { Settings = job.Settings.WithOwn(new OlderThanMeanSettings()) });
+    }
+
+    private async Task BeginsAsync(string job)
+    {
+        await LookAsync();
+        await LookAsync();
+        Assert.That(Jobs().Single(one => one.Stage == JobStage.Running).Job.Name, Is.EqualTo($"study.{job}"));
+    }
+
+    private async Task LookAsync()
+    {
+        // The scheduler starts its timer after it has answered.
+        await Received(_scheduler);
+        await Received(_gateway);
+        await Received(_scheduler);
+        Advance(TimeSpan.FromSeconds(2));
+        await Received(_scheduler);
+    }
+
+    private void Hear()
+    {
+        foreach (var hospital in _members.Remove(Rome))
+            _hospitals.Hear(hospital);
+    }
+
+    private async Task<SchedulerProtocol.Accepted> SubmitAsync(string job, string keys = "")
+    {
+        var accepted = _scheduler.Ask<SchedulerProtocol.Accepted>(_study.Sign(SmallFederation.JobText(job, keys)));
+        // The answer waits for the scheduler's timer.
+        while (!accepted.IsCompleted)
+            await LookAsync();
+        return await accepted;
+    }
+
+    private ImmutableArray<SchedulerProtocol.JobView> Jobs()
+    {
+        _scheduler.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
+        return ExpectMsg<SchedulerProtocol.View>().Jobs;
+    }
+}

@@ -1,0 +1,120 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Akka.Actor;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Connection;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Simulation.Federation;
+
+namespace FedActors.Node.Tests.Transport;
+
+/// <summary>
+/// A whole job between a hub and its hospitals, over connections that lose questions, repeat them and lose their answers.
+/// Only the test moves the time.
+/// </summary>
+// Time does not wait for the journal, so a slow recovery must not time out.
+[Category("Slow")]
+public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faulty-journal.recovery-event-timeout = 2d")
+{
+    private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(300);
+
+    // Time also passes while other threads train and mask. On a busy machine, a job took half an hour of it.
+    private static readonly TimeSpan Patience = TimeSpan.FromDays(1);
+
+    // Enough for an offer, a model and an update of several pieces each.
+    private const int Features = 17_000;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
+    private readonly ConcurrentDictionary<Digest, ImmutableArray<byte>> _blobs = new();
+
+    [TearDown]
+    public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public async Task A_job_ends_with_the_undisturbed_model_and_one_commit_a_round([Values(1, 2, 3)] int seed)
+    {
+        var plan = Plans.Small(features: Features, patients: 39, deadline: Patience);
+        var sites = Plans.Sites(3, features: Features);
+        ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
+        var consortium = ThrowawayConsortium.Of(cohort);
+        var hospitals = new RemoteHospitals(() => cohort, Patience, Clock);
+        var files = new HospitalFiles();
+        var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
+        hospitals.Open(gateway);
+        var models = new ModelCaches();
+        gateway.Tell(new HospitalGateway.Open(hospitals, models, Digest.Of("hub"u8), Epoch: 0));
+        var hub = new HubServices(
+            hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), models, Clock, consortium.Hub, Plans.OnlyTraining);
+        var actors = new List<IActorRef> { Sys.ActorOf(Coordinator.Props(hub, "coordinator"), "coordinator"), gateway };
+        var lines = new List<LocalHub>();
+        var disturbed = new int[3];
+        foreach (var (site, index) in sites.Select((site, index) => (site, index)))
+        {
+            var masked = new FileSpool(Path.Combine(_folder, "masked", $"{site.Hospital}"), isFlushed: false);
+            var security = consortium.SecurityOf(site.Hospital, masked);
+            var cache = new ModelCaches();
+            var own = new HospitalSite(site.Hospital, site.ToData(), security, Plans.OnlyTraining);
+            var agent = Sys.ActorOf(HospitalAgent.Props(own, cache));
+            var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);
+            lines.Add(line);
+            var settings = new HubConnection.Settings(
+                site.Hospital, security.Key, () => consortium.Hub.Roster, line, SecureRandomSource.Instance, Clock);
+            var downloads = Path.Combine(_folder, $"{site.Hospital}");
+            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, cache, downloads))]);
+        }
+
+        var start = new PaperStudy(consortium.Hub).Start(plan.Compile(), Plans.OnlyTraining);
+        var told = await FollowAsync(actors, lines, start);
+
+        Assert.That(told[^1], Is.InstanceOf<JobProtocol.JobFinished>(), string.Join(Environment.NewLine, told));
+        Assert.That(told.OfType<JobProtocol.RoundReported>().Select(round => round.Record.Id.Round),
+            Is.EqualTo(Enumerable.Range(1, plan.Train.Training.Rounds)));
+        Assert.That(((JobProtocol.JobFinished)told[^1]).Model, Is.EqualTo(await UndisturbedAsync(plan, sites)));
+        Assert.That(Directory.GetFiles(_folder, "*.masked", SearchOption.AllDirectories),
+            Has.Length.LessThanOrEqualTo(sites.Length), "Only the masked files of the last round may remain.");
+        TestContext.Progress.WriteLine($"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");
+        Assert.That(disturbed, Has.Some.Positive, "Not everything was disturbed.");
+    }
+
+    // Advances time only after all messages are handled, so that a busy actor does not time out.
+    private async Task<List<object>> FollowAsync(
+        List<IActorRef> actors, List<LocalHub> lines, JobProtocol.StartJob start)
+    {
+        actors[0].Tell(start, TestActor);
+        var told = new List<object>();
+        for (var passed = TimeSpan.Zero; passed < Patience; passed += Rhythm)
+        {
+            do
+            {
+                await Task.Yield();
+                foreach (var actor in actors)
+                    await Received(actor);
+            }
+            while (lines.Any(line => line.IsBusy));
+            while (ReceiveOne(TimeSpan.Zero) is { } message)
+            {
+                told.Add(message);
+                if (message is JobProtocol.JobFinished or JobProtocol.JobFailed)
+                    return told;
+                // As the hub's scheduler does: a job waits for its hospitals.
+                if (message is JobProtocol.JobWaits)
+                    actors[0].Tell(start, TestActor);
+            }
+            Advance(Rhythm);
+        }
+        Assert.Fail($"The job did not end in {Patience}. It said: {string.Join("; ", told)}");
+        return told;
+    }
+
+    private static async Task<Digest> UndisturbedAsync(SmallJob job, Plans.SampleSite[] sites)
+    {
+        var hospitals = sites.ToDictionary(site => site.Hospital, site => site.ToData());
+        var setup = new FederationSetup { Analyses = Plans.OnlyTraining };
+        return (await InProcessFederation.AnalyseAsync(job.Compile(), hospitals, setup)).Weights.Hash;
+    }
+}
