@@ -20,7 +20,7 @@ namespace FedActors.Reports;
 /// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
 public static class Pages
 {
-    private static string FigureStyle => field ??= Assets.Read("figure.css");
+    private static string FigureStyle => field ??= EmbeddedFiles.Read("figure.css");
 
     /// <summary>The report of a job with a model.</summary>
     public static string Render(ModelView view) => Render<ModelReport>(view);

@@ -1,7 +1,8 @@
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 
 namespace FedActors.Reports.Tests;
 

@@ -1,9 +1,7 @@
 using System.Text.RegularExpressions;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
-using FedActors.Data;
-using FedActors.Reports.Comparisons;
 
 namespace FedActors.Reports.Tests;
 
@@ -44,7 +42,7 @@ public sealed class PatientsPageTests
     private static readonly string Page = Render(Statistics);
 
     [Test]
-    public void The_first_sentence_says_who_the_patients_are() => Assert.That(ReportTests.Text(Page),
+    public void The_first_sentence_says_who_the_patients_are() => Assert.That(PageText.Read(Page),
         Does.Contain("200 biopsies of 5 hospitals: 90 tumours (45.0 %) and 110 others."));
 
     [Test]
@@ -79,7 +77,7 @@ public sealed class PatientsPageTests
     {
         var visits = Statistics with { Records = 500, Groups = [new("no", others), new("yes", 90)] };
         var page = Render(visits);
-        Assert.That(ReportTests.Text(page), Does.Contain("a patient counts once for each value"));
+        Assert.That(PageText.Read(page), Does.Contain("a patient counts once for each value"));
         Assert.That(page.Contains("several groups", StringComparison.Ordinal), Is.EqualTo(warns));
     }
 
@@ -88,16 +86,16 @@ public sealed class PatientsPageTests
     {
         var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]) { Time = "months" };
         var page = Render(Statistics with { Groups = [], Survival = curve });
-        Assert.That(ReportTests.Text(page), Does.Contain("95 of 100 biopsies at time 5, 90 at time 10"));
+        Assert.That(PageText.Read(page), Does.Contain("95 of 100 biopsies at time 5, 90 at time 10"));
         Assert.That(Regex.Matches(page, "role=\"img\""), Has.Count.EqualTo(1));
     }
 
     [Test]
     public void The_page_says_whether_the_numbers_contain_noise()
     {
-        Assert.That(ReportTests.Text(Page), Does.Contain("No random noise").And.Contain("secure sum"));
+        Assert.That(PageText.Read(Page), Does.Contain("No random noise").And.Contain("secure sum"));
         var noisy = Empty with { Privacy = new ResultPrivacy("patient-distributed") { Epsilon = 1 } };
-        Assert.That(ReportTests.Text(Render(Statistics, noisy)),
+        Assert.That(PageText.Read(Render(Statistics, noisy)),
             Does.Contain("Random noise was added").And.Contain("ε ≤ 1"));
     }
 
@@ -109,7 +107,7 @@ public sealed class PatientsPageTests
 
         var page = Render(statistics, noisy);
 
-        Assert.That(ReportTests.Text(page), Does.Contain("Table 1, with noise"));
+        Assert.That(PageText.Read(page), Does.Contain("Table 1, with noise"));
         Assert.That(ReportTests.Table(page, "Characteristic").Single(row => row[0] == "smoker, n (%)")[1],
             Is.EqualTo("– (25.0)"));
         Assert.That(CsvTables.List(PublishedStatistics.Add(statistics, noisy)).Select(table => table.Name),
@@ -124,7 +122,7 @@ public sealed class PatientsPageTests
             Statistics with { Columns = [Statistics.Columns[0] with { Column = evil, Unit = evil }], Target = evil },
             story: new DataStory(evil, evil, evil, evil, evil, evil));
         Assert.That(page, Does.Not.Contain("<b on"));
-        Assert.That(ReportTests.Text(page), Does.Contain(evil));
+        Assert.That(PageText.Read(page), Does.Contain(evil));
         Assert.That(Regex.Matches(page, """\bsrc\s*=|href=|url\(|https?:|<script"""), Is.Empty);
     }
 

@@ -1,5 +1,5 @@
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 using FedActors.Reports.TableOne;
 

@@ -1,23 +1,20 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Net;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
-using FedActors.Data;
-using FedActors.Reports;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Sections;
 
 namespace FedActors.Reports.Tests;
 
-public sealed partial class ReportTests
+public sealed class ReportTests
 {
     private static readonly string Page =
         Render(MadeUpRun.Summary);
-
-    private const char UnbreakableSpace = '\u00a0';
 
     [Test]
     public void The_page_warns_of_a_model_that_may_be_chance()
@@ -39,7 +36,7 @@ public sealed partial class ReportTests
     [Test]
     public void The_page_is_well_formed_with_unique_ids_and_only_internal_links()
     {
-        var page = Parse(Page);
+        var page = PageText.Parse(Page);
         var ids = page.Descendants().Attributes("id").Select(id => id.Value).ToList();
         Assert.That(ids, Is.Unique.And.Not.Empty);
         Assert.That(page.Descendants().Attributes("href").Select(link => link.Value[1..]), Is.EqualTo(ids),
@@ -69,13 +66,13 @@ public sealed partial class ReportTests
 
     [Test]
     public void The_first_sentence_is_the_answer() => Assert.That(
-        Text(Parse(Page).Descendants("p").First()),
+        PageText.Read(PageText.Parse(Page).Descendants("p").First()),
         Is.EqualTo("The federated model finds 114 of 122 tumours. It gives 6 false alarms among 247 other biopsies."));
 
     [Test]
     public void Patients_who_were_left_out_are_on_the_page_with_the_reason()
     {
-        Assert.That(Text(Page), Does.Contain("31 of 600 biopsies were left out.").And.Contain("'file' has a value of its own"));
+        Assert.That(PageText.Read(Page), Does.Contain("31 of 600 biopsies were left out.").And.Contain("'file' has a value of its own"));
         Assert.That(Table(Page, "Hospital", "Biopsies")[1], Is.EqualTo((string[])["paris", "31", "no value in 'age'"]));
     }
 
@@ -84,8 +81,8 @@ public sealed partial class ReportTests
     {
         var rounds = new ResultTable("participation", [], [new(["berlin"], [57]), new(["milan"], [60])]);
 
-        Assert.That(Text(Render(MadeUpRun.Result.Add(rounds))), Does.Contain("fewer than 60 rounds: berlin (57)."));
-        Assert.That(Text(Page), Does.Contain("All 5 hospitals took part in every round"));
+        Assert.That(PageText.Read(Render(MadeUpRun.Result.Add(rounds))), Does.Contain("fewer than 60 rounds: berlin (57)."));
+        Assert.That(PageText.Read(Page), Does.Contain("All 5 hospitals took part in every round"));
     }
 
     [Test]
@@ -93,7 +90,7 @@ public sealed partial class ReportTests
     {
         var page = Render(MadeUpRun.Result with { Warnings = [new("FA-4030", "Ran away."), new("FA-4034", "Lost.")] });
 
-        Assert.That(Text(Parse(page).Descendants("header").Single()),
+        Assert.That(PageText.Read(PageText.Parse(page).Descendants("header").Single()),
             Does.Contain("FA-4030: Ran away.").And.Contain("FA-4034: Lost."));
     }
 
@@ -109,7 +106,7 @@ public sealed partial class ReportTests
 
     [Test]
     public void With_privacy_off_the_page_says_that_nothing_is_bounded() =>
-        Assert.That(Text(Page),
+        Assert.That(PageText.Read(Page),
             Does.Contain("The finished model may reveal information about any one of the biopsies"));
 
     [Test]
@@ -122,7 +119,7 @@ public sealed partial class ReportTests
                     [new HospitalPrivacy("berlin", 1.23411, 1e-5, 8)]),
         };
         var result = MadeUpRun.Result with { Privacy = new("patient-local") { Epsilon = 2.00001, Delta = 1e-5 } };
-        var text = Text(Pages.Render(MadeUpRun.Show(summary) with { Result = result }));
+        var text = PageText.Read(Pages.Render(MadeUpRun.Show(summary) with { Result = result }));
         Assert.That(text,
             Does.Contain("ε ≤ 2.001 and δ ≤ 1e-5").And.Contain("berlin1.2351e-58").And.Not.Contain("Nothing limits"));
     }
@@ -130,11 +127,11 @@ public sealed partial class ReportTests
     [Test]
     public void The_page_explains_in_plain_words_whether_secure_aggregation_was_on()
     {
-        Assert.That(Text(Page),
+        Assert.That(PageText.Read(Page),
             Does.Contain("over at least 4 hospitals").And.Contain("the help of up to 3 hospitals").And.Contain(
                 "can lose up to 1 hospital "));
         var off = MadeUpRun.Result with { SecureAggregation = new SecureAggregationSummary(false, 0, 32, 0, 0) };
-        var text = Text(Render(off));
+        var text = PageText.Read(Render(off));
         Assert.That(text,
             Does.Contain("Secure aggregation was off. The coordinator could read the update of every hospital"));
         Assert.That(text, Does.Not.Contain("masked change").And.Not.Contain("Only the hospital itself"));
@@ -142,7 +139,7 @@ public sealed partial class ReportTests
 
     [Test]
     public void The_page_shows_how_to_repeat_the_run_and_where_the_data_come_from() =>
-        Assert.That(Text(Page), Does.Contain("fedactors simulate job.conf --seed 1")
+        Assert.That(PageText.Read(Page), Does.Contain("fedactors simulate job.conf --seed 1")
             .And.Contain(MadeUpRun.Model.Sha256).And.Contain("CC BY 4.0").And.Contain("FedActors 2.").And.Contain(
                 "breast-tumour, 1"));
 
@@ -165,14 +162,14 @@ public sealed partial class ReportTests
         });
 
         Assert.That(page.Contains("<b "), Is.False);
-        Assert.That(Parse(page).Descendants().Attributes("onload"), Is.Empty);
-        Assert.That(Text(page), Does.Contain(evil));
+        Assert.That(PageText.Parse(page).Descendants().Attributes("onload"), Is.Empty);
+        Assert.That(PageText.Read(page), Does.Contain(evil));
     }
 
     [Test]
     public void The_page_is_readable_with_neutral_words_for_the_outcome()
     {
-        var text = Text(Pages.Render(MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataStory.None }));
+        var text = PageText.Read(Pages.Render(MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataStory.None }));
         Assert.That(text, Does.Contain("369 held-out patients (122 cases, 247 others)").And.Contain("Cases missed"));
     }
 
@@ -200,7 +197,7 @@ public sealed partial class ReportTests
         var page = Render(summary);
         Assert.That(Table(page, "Model")[1], Is.EqualTo((string[])["Federated model", "200 (90)", "–", "0", "0", "–"]));
         Assert.That(page.Contains("NaN") || page.Contains('∞'), Is.False);
-        Assert.That(Parse(page).Descendants().Count(element => element.Attribute("role")?.Value == "img"),
+        Assert.That(PageText.Parse(page).Descendants().Count(element => element.Attribute("role")?.Value == "img"),
             Is.EqualTo(4));
     }
 
@@ -238,7 +235,7 @@ public sealed partial class ReportTests
             "The federated model has RMSE 1.4.");
 
         static void AssertNoComparison(RunSummary summary, string sentence) => Assert.That(
-            Text(Render(summary)),
+            PageText.Read(Render(summary)),
             Does.Contain(sentence).And.Not.Contain("The hospitals alone"));
     }
 
@@ -258,7 +255,7 @@ public sealed partial class ReportTests
     [Test]
     public void Plots_have_text_that_people_read_and_colours_that_follow_the_screen()
     {
-        var plots = Parse(Page).Descendants().Where(element => element.Attribute("role")?.Value == "img").ToList();
+        var plots = PageText.Parse(Page).Descendants().Where(element => element.Attribute("role")?.Value == "img").ToList();
         foreach (var plot in plots)
         {
             Assert.That(Labels(plot), Has.Length.InRange(8, 30).And.None.Empty);
@@ -273,7 +270,7 @@ public sealed partial class ReportTests
     [Test]
     public void A_dot_stands_where_its_number_is_on_the_axis()
     {
-        var table = Parse(Page).Descendants("table").First();
+        var table = PageText.Parse(Page).Descendants("table").First();
         var ticks = table.Descendants("thead").Descendants("text")
             .Select(tick => (At: Number(tick.Attribute("x")!.Value), Value: Number(tick.Value))).ToList();
         var dots = table.Descendants("tbody").Descendants("circle")
@@ -297,32 +294,11 @@ public sealed partial class ReportTests
     private static string[] Labels(XElement plot) =>
         [.. plot.Descendants().Where(element => element.Name.LocalName == "text").Select(text => text.Value)];
 
-    internal static XElement Parse(string page) => XElement.Parse(Void().Replace(
-        WebUtilityEntities(page[page.IndexOf("<html", StringComparison.Ordinal)..]), "<$1/>")
-        .Replace(UnbreakableSpace, ' '));
-
-    // Decodes the named HTML entities that XML does not know.
-    private static string WebUtilityEntities(string page) =>
-        NamedEntity().Replace(page, match => WebUtility.HtmlDecode(match.Value));
-
-    internal static string Text(string page) => Text(Parse(page));
-
-    private static string Text(XElement element) => Regex.Replace(
-        string.Concat(element.DescendantNodes().OfType<XText>()
-            .Where(text => text.Parent!.Name.LocalName != "style").Select(text => text.Value)),
-        @"\s+", " ").Trim();
-
     /// <summary>
     /// Returns the cells of the table whose header starts with these texts. Cells with graphics are left out.
     /// </summary>
     internal static string[][] Table(string page, params string[] head) =>
-        Parse(page).Descendants("table").Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
+        PageText.Parse(page).Descendants("table").Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
                 [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn").Select(cell => cell.Value)])])
             .First(rows => rows[0].Take(head.Length).SequenceEqual(head));
-
-    [GeneratedRegex("<(meta[^>/]*|br)>")]
-    private static partial Regex Void();
-
-    [GeneratedRegex("&(?!lt;|gt;|amp;|quot;|#)[a-z]+;")]
-    private static partial Regex NamedEntity();
 }

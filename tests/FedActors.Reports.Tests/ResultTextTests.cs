@@ -1,5 +1,6 @@
 using CsCheck;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Scoring;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Tests;
 

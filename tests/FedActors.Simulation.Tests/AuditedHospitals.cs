@@ -1,16 +1,20 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Tests;
 
@@ -44,7 +48,10 @@ internal sealed class AuditedHospitals : IDisposable
     /// <summary>The declaration of x.</summary>
     public string DeclaredX { get; set; } = "type = number, step = 1";
 
-    /// <summary>The number of a patient's hospital, 0 to 2.</summary>
+    /// <summary>One letter for each hospital.</summary>
+    public string Names { get; set; } = "abc";
+
+    /// <summary>The number of a patient's hospital, from 0.</summary>
     public string Place { get; set; } = "range // 200";
 
     /// <summary>Each patient has this many equal rows.</summary>
@@ -62,11 +69,7 @@ internal sealed class AuditedHospitals : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     /// <summary>The job as a hub reads it.</summary>
-    public JobPlan Read(string keys)
-    {
-        var options = WriteJob(keys);
-        return DeclaredInputs.Bind(JobFile.Open(options.JobFile, []).ReadOrThrow(), options.JobFile);
-    }
+    public CompiledJob Read(string keys) => JobFile.Open(WriteJob(keys).JobFile, []).Compile();
 
     /// <summary>The same job and patients, for a simulation.</summary>
     public SimulationOptions WriteJob(string keys)
@@ -92,13 +95,14 @@ internal sealed class AuditedHospitals : IDisposable
         var job = Read(keys);
         _answers.Clear();
         var hospitals = new Dictionary<HospitalId, IHospitalData>();
-        foreach (var (number, name) in "abc".Index())
+        foreach (var (number, name) in Names.Index())
             hospitals[new HospitalId($"{name}")] = Load($"{name}", number);
         var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
         var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = AllowsTraining };
         using var policies = SimulatedPrivacy.Open(null, sizes, TimeProvider.System,
             (_, policy) => policy with { Updates = limits, MinimumCohort = MinimumCohort });
-        return (await InProcessFederation.AnalyseAsync(job, AnalysisCatalog.Create, hospitals, policies)).Result;
+        var setup = new FederationSetup { Privacy = policies };
+        return (await InProcessFederation.AnalyseAsync(job, hospitals, setup)).Result;
     }
 
     private string SelectRows() =>
@@ -108,7 +112,7 @@ internal sealed class AuditedHospitals : IDisposable
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, $"node-{_runs++}")).FullName;
         var source = new PatientSource($"SELECT {SelectRows()} WHERE {Place} = {hospital}", "node.conf");
-        var dictionary = new DataDictionary(Read("analysis = describe").Dictionary);
+        var dictionary = new DataDictionary(JobContext.Read(Read("analysis = describe")).Dictionary);
         var programs = new HospitalPrograms([], folder, _ => { });
         var snapshots = new SnapshotFolder(folder, _ => { });
         var data = HospitalTrainers.Load([], programs, new byte[32], snapshots).Data;
@@ -121,13 +125,14 @@ internal sealed class AuditedHospitals : IDisposable
     private sealed class WatchedData(string hospital, IHospitalData data, Digest rows, ConcurrentQueue<Answer> answers)
         : IHospitalData
     {
-        public async ValueTask<IJobData> OpenAsync(JobPlan job, Digest snapshot, CancellationToken stop) =>
+        public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) =>
             new WatchedJob(hospital, (JobPatients)await data.OpenAsync(job, rows, stop), answers);
 
         public ValueTask DisposeAsync() => data.DisposeAsync();
     }
 
-    private sealed class WatchedJob(string hospital, JobPatients patients, ConcurrentQueue<Answer> answers) : IJobData
+    private sealed class WatchedJob(string hospital, JobPatients patients, ConcurrentQueue<Answer> answers)
+        : ITrainingData
     {
         public ITrainer Trainer => patients.Trainer;
 

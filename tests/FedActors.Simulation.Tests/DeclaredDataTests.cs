@@ -1,6 +1,8 @@
 using FedActors.Analyses.Export;
 using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 
@@ -88,7 +90,8 @@ public sealed class DeclaredDataTests : IDisposable
 
         var again = SimulatedJob.Load(options with { Overrides = [new("job.dictionary", "out/dictionary.conf")] }, default);
 
-        Assert.That(PlanHash.Of(again.Plan), Is.EqualTo(PlanHash.Of(SimulatedJob.Load(options, default).Plan)));
+        var first = SimulatedJob.Load(options, default);
+        Assert.That((again.Plan.Hash, again.Plan.Description), Is.EqualTo((first.Plan.Hash, first.Plan.Description)));
     }
 
     // The noise is so small that it cannot decide the test. A power of 4 puts most values at one end of their range.
@@ -100,7 +103,7 @@ public sealed class DeclaredDataTests : IDisposable
         var labs = Enumerable.Range(1, 8).Select(k => $"100 * pow(hash(range * 9 + {k}) % 1000 / 1000, {power}) AS lab{k}");
         var options = Write($"{string.Join(", ", labs)}, hash(range * 9) % 1000 < 60 + lab1 AS y",
             $"privacy {{ mode = patient-local, epsilon = 8, clip = {clip} }}\n"
-                + "secure-aggregation { enabled = off, weight-cap = 16384 }", patients: 48_000);
+                + "secure-aggregation { weight-cap = 16384 }", patients: 48_000);
         var job = SimulatedJob.Load(options, default);
         var table = job.Cohort.Table;
 

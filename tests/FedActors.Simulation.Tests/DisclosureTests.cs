@@ -1,17 +1,24 @@
 using System.Text;
 using FedActors.Analyses;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Export;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 
@@ -38,7 +45,7 @@ public sealed class DisclosureTests : IDisposable
         var result = await _hospitals.RunAsync(
             "target = hiv, inputs = [age, x], training { algorithm = fedavg, rounds = 1 }");
 
-        Assert.That(result.Plan!.Model.Features, Is.EqualTo(["age"]));
+        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["age"]));
         Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.StartsWith("'x' has no two values"));
     }
 
@@ -46,7 +53,7 @@ public sealed class DisclosureTests : IDisposable
     [TestCase("model { kind = mlp, hidden = [4000], activation = relu }, inputs.age { centre = 30, scale = 15 }\n"
         + "training { rounds = 1, local-steps = 1, learning-rate = 10, l2 = 0 }")]
     [TestCase("inputs = [age], training { algorithm = fedavg, rounds = 1 }")]
-    [TestCase("inputs = [age], training { algorithm = fedadam, rounds = 1 }, secure-aggregation.enabled = off")]
+    [TestCase("inputs = [age], training { algorithm = fedadam, rounds = 1 }")]
     public void A_new_policy_refuses_all_training_by_gradient_steps_without_noise_before_any_sum(string keys)
     {
         _hospitals.AllowsTraining = false;
@@ -141,9 +148,10 @@ public sealed class DisclosureTests : IDisposable
     [TestCase("crea > 55", "no step")]
     public void A_hospital_cuts_a_column_only_at_its_declared_steps(string filter, string cause)
     {
-        var job = _hospitals.Read(Describe) with { Where = filter };
+        var job = Read(Describe);
+        var filtered = job with { Settings = job.Settings with { Where = filter } };
 
-        Assert.That(() => JobColumns.Admit(job, new DataDictionary(job.Dictionary)),
+        Assert.That(() => JobColumns.Admit(Open(filtered), new DataDictionary(job.Dictionary)),
             Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-1070").And.Message.Contains(cause));
     }
 
@@ -172,7 +180,7 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.DeclaredX = DeclareValues("v", 3400);
         const string Job = $"{Describe}, target = died, inputs = [x]";
 
-        var simulated = Assert.Throws<FaultException>(() => SimulatedJob.Describe(_hospitals.WriteJob(Job), default))!;
+        var simulated = Assert.Throws<FaultException>(() => SimulateDescription(_hospitals.WriteJob(Job)))!;
 
         foreach (var refusal in (FaultException[])[Fail(Job), simulated])
             Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
@@ -198,32 +206,32 @@ public sealed class DisclosureTests : IDisposable
     [TestCase("newton")]
     public async Task A_hospital_without_selected_patients_takes_part_as_it_does_in_a_simulation(string algorithm)
     {
-        _hospitals.X = "range // 200";
-        var job = $"target = died, inputs = [age], where = \"x == 1\", training {{ algorithm = {algorithm}, "
-            + "rounds = 8 }, cohort.minimum = 1, secure-aggregation.enabled = off";
+        SpreadOverFourHospitals();
+        var job = $"target = died, inputs = [age], where = \"x >= 1\", training {{ algorithm = {algorithm}, "
+            + "rounds = 8 }";
 
         var result = await _hospitals.RunAsync(job);
         var simulated = await SimulationRun.RunAsync(_hospitals.WriteJob(job), new Silence(), default);
 
-        Assert.That(result.Steps.Select(step => step.Hospitals), Has.All.EqualTo((string[])["a", "b", "c"]));
+        Assert.That(result.Steps.Select(step => step.Hospitals), Has.All.EqualTo((string[])["a", "b", "c", "d"]));
         Assert.That(result.Metrics, Is.Not.Null);
         Assert.That(result.Warnings.Select(warning => warning.Code), Has.None.EqualTo(JobFaults.NotFinite.Code()));
         Assert.That(simulated.Summary.WeightsSha256, Is.EqualTo(result.WeightsSha256));
     }
 
     // The first job ends by itself. The second one lowers its own limit, so the hospitals must refuse it.
-    [TestCase(3, "The filter on 'x' selects no patient")]
-    [TestCase(2, "refused")]
+    [TestCase(4, "The filter on 'x' selects no patient")]
+    [TestCase(3, "refused")]
     public void A_job_ends_after_the_count_if_fewer_hospitals_give_patients_than_the_policy_wants(int least, string says)
     {
-        _hospitals.X = "range // 200";
-        _hospitals.MinimumCohort = 3;
+        SpreadOverFourHospitals();
+        _hospitals.MinimumCohort = 4;
 
         var end = Fail("analysis = regression, family = binomial, formula = \"died ~ age\", where = \"x >= 1\"\n"
-            + $"cohort.minimum = {least}, secure-aggregation.enabled = {(least > 2 ? "on" : "off")}");
+            + $"cohort.minimum = {least}");
 
-        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 2 gave").And.Contain(says));
-        Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 3)));
+        Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 3 gave").And.Contain(says));
+        Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 4)));
     }
 
     [Test]
@@ -270,7 +278,7 @@ public sealed class DisclosureTests : IDisposable
 
         var result = await _hospitals.RunAsync($"{Train}, inputs = [age, x]");
 
-        Assert.That(result.Plan!.Model.Features, Is.EqualTo(["age", "x"]));
+        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["age", "x"]));
     }
 
     [TestCase("RARE", Boolean, "inputs = [age, x]")]
@@ -305,7 +313,7 @@ public sealed class DisclosureTests : IDisposable
 
         var result = await _hospitals.RunAsync($"{Train}, inputs = [x], minimum-count = 15");
 
-        Assert.That(result.Plan!.Model.Features, Is.EqualTo(["x=c"]));
+        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["x=c"]));
         Assert.That(result.Warnings.Select(one => one.Text), Has.One.EndsWith("no input: 'rare'. They count as 'b'."));
     }
 
@@ -313,7 +321,8 @@ public sealed class DisclosureTests : IDisposable
     public void A_job_that_continues_a_model_cannot_keep_a_rare_input()
     {
         var input = new InputPlan("x") { Kind = ColumnKind.Number };
-        var job = _hospitals.Read($"{Train}, inputs = [x]") with { StartFrom = "earlier" };
+        var job = TrainKind.Bind(Read($"{Train}, inputs = [x]")).Inputs;
+        job = job with { Job = job.Job with { Terms = job.Job.Terms with { StartFrom = "earlier" } } };
         var sizes = new GroupSizes(600, 0, 600, 600) { Inputs = [new ColumnSizes(input, 0, 0, [597, 3])] };
 
         Assert.That(() => new SmallGroupRule(job, sizes).Apply(),
@@ -346,7 +355,7 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.DeclaredX = Boolean;
 
         var job = _hospitals.WriteJob($"{Describe}, target = died, inputs = [x, age]");
-        var result = SimulatedJob.Describe(job, default).Result;
+        var result = SimulateDescription(job);
 
         var rows = result.FindTable("patients")!.Rows.ToLookup(row => row.Labels[0], row => row.Values[0]);
         Assert.That(rows["x"], Is.Not.Empty.And.All.NaN);
@@ -393,7 +402,7 @@ public sealed class DisclosureTests : IDisposable
     {
         await _hospitals.RunAsync(job);
 
-        Assert.That(AnalysisCatalog.Create(_hospitals.Read(job)).Limits.Columns, Is.EquivalentTo(columns.Split(' ')));
+        Assert.That(Open(Read(job)).Limits.Columns, Is.EquivalentTo(columns.Split(' ')));
         Assert.That(
             _hospitals.Answers.Select(answer => answer.Columns), Is.Not.Empty.And.All.EquivalentTo(columns.Split(' ')));
     }
@@ -402,10 +411,14 @@ public sealed class DisclosureTests : IDisposable
     public void The_limits_of_a_program_name_its_files_and_patterns_and_a_pattern_reaches_no_other_entry()
     {
         DeclaredColumn[] declared = [new("f*", ColumnType.Number), new("scan", ColumnType.File)];
-        var model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3"] };
-        var job = _hospitals.Read(Train) with { Model = model, Dictionary = [.. declared] };
+        var program = Plans.Small().ForProgram("own", "weight 3");
+        var job = (program with
+        {
+            Settings = program.Settings with { Dictionary = [.. declared] },
+            Train = program.Train with { Target = new() },
+        }).Open(AnalysisCatalog.BuiltIn.Create);
 
-        Assert.That(AnalysisCatalog.Create(job).Limits.Columns, Is.EqualTo(["f*", "scan"]));
+        Assert.That(job.Limits.Columns, Is.EqualTo(["f*", "scan"]));
         Assert.That(() => JobColumns.Admit(job, new DataDictionary([.. declared, new("fever", ColumnType.Boolean)])),
             Throws.TypeOf<FaultException>().With.Message.Contains("'fever'"));
     }
@@ -413,7 +426,7 @@ public sealed class DisclosureTests : IDisposable
     [Test]
     public void The_limits_name_each_kind_of_sum_before_the_first_one()
     {
-        var limits = AnalysisCatalog.Create(_hospitals.Read($"{Train}, inputs = [age, sex]")).Limits;
+        var limits = Open(Read($"{Train}, inputs = [age, sex]")).Limits;
 
         Assert.That(limits.Sums.Take(5), Is.EqualTo([
             "counts of patients in each group", "the moments of each column, and its correlation with the outcome",
@@ -445,6 +458,21 @@ public sealed class DisclosureTests : IDisposable
         return [.. own[0].Select((first, round) => first.Select((_, k) => own.Sum(one => one[round][k])).ToArray())];
     }
 
+    private static JobResult SimulateDescription(SimulationOptions options) =>
+        SimulatedAnalysis.RunAsync(options, default).GetAwaiter().GetResult().Result;
+
+    private static AnalysisRun Open(JobContext job) => AnalysisRun.Open(job.Compile(), AnalysisCatalog.BuiltIn.Create);
+
+    private JobContext Read(string keys) => JobContext.Read(_hospitals.Read(keys));
+
+    // x is the number of the patient's hospital.
+    private void SpreadOverFourHospitals()
+    {
+        _hospitals.Names = "abcd";
+        _hospitals.Place = "range // 150";
+        _hospitals.X = _hospitals.Place;
+    }
+
     private void AssertEndsAfterCount(string job, string cause)
     {
         var atHospitals = Fail(job);
@@ -452,7 +480,7 @@ public sealed class DisclosureTests : IDisposable
         var simulated = Assert.Throws<FaultException>(() =>
         {
             if (job.Contains(Describe, StringComparison.Ordinal))
-                SimulatedJob.Describe(options, default);
+                SimulateDescription(options);
             else
                 SimulatedJob.Load(options, default);
         })!;

@@ -1,36 +1,64 @@
+using FedActors.Analyses;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Tests;
 
 /// <summary>The federation runs an analysis that it does not know, and keeps the rules of every analysis.</summary>
 public sealed class OwnAnalysisTests : ActorTest
 {
-    private static readonly JobPlan Job =
-        JobFile.Of("job { name = ages, analysis = older-than-mean }", "job.conf", []).ReadOrThrow();
+    private const string Dictionary = "dictionary { age.type = number, y.type = boolean }";
+
+    private static readonly AnalysisCatalog Catalog = AnalysisCatalog.BuiltIn.With(new OlderThanMean());
+
+    private static readonly CompiledJob Job = Compile("");
 
     private static readonly HospitalId[] Five = [new("a"), new("b"), new("c"), new("d"), new("e")];
 
-    private readonly AnalysisRun _run = new(Job, new OlderThanMean(Job));
+    private readonly AnalysisRun _run = AnalysisRun.Open(Job, Catalog.Create);
 
     [Test]
     public async Task The_example_of_the_guide_runs_through_secure_sums()
     {
-        var finished = await RunAsync([20, 30], [40, 50], [90]);
+        var finished = await RunAsync(Job, [20, 30], [40, 50], [90]);
 
         Assert.That(finished.Result.Terms.Single().Estimate, Is.EqualTo(2.0 / 5));
+    }
+
+    [Test]
+    public async Task Its_setting_comes_from_the_job_file()
+    {
+        var finished = await RunAsync(Compile("margin = 10"), [20, 30], [40, 50], [90]);
+
+        Assert.That(finished.Result.Terms.Single().Estimate, Is.EqualTo(1.0 / 5));
+    }
+
+    [Test]
+    public void A_setting_outside_its_range_is_a_fault_of_the_job_file() =>
+        Assert.That(() => Compile("margin = 101"), Throws.TypeOf<FaultException>().With.Message.Contains("job.margin"));
+
+    [TestCase("target = y")]
+    [TestCase("analysis = describe")]
+    [TestCase("analysis = regression, formula = \"y ~ age\"")]
+    public void Its_setting_leaves_the_hashes_of_other_jobs_equal(string keys)
+    {
+        var text = $"job {{ name = other, {Dictionary}, {keys} }}";
+
+        var extended = JobFile.Of(text, "job.conf", [], Catalog).Compile();
+
+        Assert.That(extended.Hash, Is.EqualTo(JobFile.Of(text, "job.conf", []).Compile().Hash));
     }
 
     [Test]
@@ -45,7 +73,7 @@ public sealed class OwnAnalysisTests : ActorTest
 
     [Test]
     public void An_answer_that_fails_ends_the_job_instead_of_counting_as_zero() =>
-        Assert.That(() => RunAsync([20], [30], [1e15]),
+        Assert.That(() => RunAsync(Job, [20], [30], [1e15]),
             Throws.TypeOf<FaultException>().With.Message.Contains("1 of 3 hospitals could not answer the step 'mean'"));
 
     [Test]
@@ -53,8 +81,8 @@ public sealed class OwnAnalysisTests : ActorTest
     {
         var round = _run.PlanRound(State.Empty, [.. Five]);
 
-        Assert.That(RoundCode.ChooseThresholds(Job, 5).MinSurvivors, Is.EqualTo(4));
-        Assert.That(RoundCode.ChooseThresholds(round.Step.Plan, 5).MinSurvivors, Is.EqualTo(5));
+        Assert.That(_run.Quorum.ChooseThresholds(5).MinSurvivors, Is.EqualTo(4));
+        Assert.That(round.Quorum.ChooseThresholds(5).MinSurvivors, Is.EqualTo(5));
     }
 
     [Test]
@@ -65,7 +93,7 @@ public sealed class OwnAnalysisTests : ActorTest
     [Test]
     public void A_hospital_declines_a_round_after_the_last_step() =>
         Assert.That(Offer(AfterFirstSum() with { Sums = 2 }, Five),
-            Is.InstanceOf<RoundProtocol.Declined>().With.Property("Detail").Contains("the plan ends before it"));
+            Is.InstanceOf<RoundProtocol.Declined>().With.Property("Detail").Contains("the job ends before it"));
 
     [Test]
     public void A_hospital_answers_no_question_from_findings_that_nobody_has_signed() =>
@@ -84,21 +112,24 @@ public sealed class OwnAnalysisTests : ActorTest
     [Test]
     public void A_job_with_noise_cannot_have_a_step_without_noise()
     {
-        var noisy = Job with { Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1) };
+        var noisy = _run.Job.Settings with { Privacy = new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1) };
 
-        Assert.That(() => new AnalysisRun(noisy, new OlderThanMean(Job)).NextStep(State.Empty),
-            Throws.TypeOf<FaultException>().With.Message.Contains("another privacy mode"));
+        Assert.That(() => AnalysisRun.Open((_run.Job with { Settings = noisy }).Compile(), _ => Catalog.Create(_run.Job)),
+            Throws.TypeOf<FaultException>().With.Message.Contains("does not plan the noise"));
     }
 
     [Test]
     public async Task Each_part_of_a_sequence_counts_its_own_sums()
     {
-        var twice = new Sequence(new OlderThanMean(Job), new Sequence(new OlderThanMean(Job)));
+        var twice = AnalysisRun.Open(Job, job => new Sequence(Catalog.Create(job), new Sequence(Catalog.Create(job))));
 
-        var (state, result) = await DirectFederation.RunAsync(Job, twice, WithAges([20, 30, 40, 90]));
+        var (state, result) = await DirectFederation.RunAsync(twice, WithAges([20, 30, 40, 90]));
 
         Assert.That((state.Sums, twice.Limits.MostRounds, result.Terms[0].Estimate), Is.EqualTo((4, 4, 0.25)));
     }
+
+    private static CompiledJob Compile(string keys) => JobFile.Of(
+        $"job {{ name = ages, analysis = older-than-mean, {Dictionary}\n{keys} }}", "job.conf", [], Catalog).Compile();
 
     private State AfterFirstSum() =>
         _run.Fold(_run.PlanRound(State.Empty, [.. Five]), new DecodedSum([0], 5, 5, Counts: [10, 890]));
@@ -106,18 +137,20 @@ public sealed class OwnAnalysisTests : ActorTest
     private object Offer(State state, HospitalId[] cohort)
     {
         var cache = new ModelCaches();
-        cache.Open(Job.Name).Add(state.Findings);
+        cache.Open(_run.Job.Name).Add(state.Findings);
         var security = ThrowawayConsortium.Of([.. Five]).SecurityOf(Five[0], new MemorySpool());
-        var site = new HospitalSite(Five[0], WithAges([20, 90]), security) { Analyses = job => new OlderThanMean(job) };
-        var id = new RoundId(Job.Name, state.Sums + 1, 1);
-        var offer = new RoundProtocol.RoundOffered(id, Job, PlanHash.Of(Job), default, [.. cohort]);
+        var site = new HospitalSite(Five[0], WithAges([20, 90]), security, Catalog.Create);
+        var id = new RoundId(_run.Job.Name, state.Sums + 1, 1);
+        var offer = new RoundProtocol.RoundOffered(id, Job, default, [.. cohort]);
         Sys.ActorOf(HospitalAgent.Props(site, cache)).Tell(offer with { Findings = state.Findings.Hash }, TestActor);
         return ExpectMsg<object>();
     }
 
-    private static Task<JobProtocol.JobFinished> RunAsync(params double[][] ages) => InProcessFederation.AnalyseAsync(
-        Job, job => new OlderThanMean(job),
-        ages.Index().ToDictionary(one => Five[one.Index], IHospitalData (one) => WithAges(one.Item)));
+    private static Task<FinishedJob> RunAsync(CompiledJob job, params double[][] ages)
+    {
+        var hospitals = ages.Index().ToDictionary(one => Five[one.Index], IHospitalData (one) => WithAges(one.Item));
+        return InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
+    }
 
     private static JobPatients WithAges(double[] ages)
     {

@@ -3,6 +3,8 @@ using System.Text.RegularExpressions;
 using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;
@@ -41,8 +43,8 @@ public sealed class OwnTablesTests
         }, default);
 
         Assert.That(drafted.Notes, Has.Some.StartsWith("In 'CRP', a group of values lies far from the rest"));
-        Assert.That(Preparation.Of(drafted.Plan.Model).Inputs[^1].Scale, Is.GreaterThan(1000));
-        Assert.That(Preparation.Of(declared.Plan.Model).Inputs.Single().Scale, Is.InRange(1, 100));
+        Assert.That(drafted.Plan.Model.Preparation.Inputs[^1].Scale, Is.GreaterThan(1000));
+        Assert.That(declared.Plan.Model.Preparation.Inputs.Single().Scale, Is.InRange(1, 100));
     }
 
     [Test]
@@ -60,7 +62,7 @@ public sealed class OwnTablesTests
     {
         var job = Load(Flaw.Semicolons, Files.Replace(")", $"{option})"));
         Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
-        Assert.That(Preparation.Of(job.Plan.Model).Inputs.Single(input => input.Column == "CRP").Scale,
+        Assert.That(job.Plan.Model.Preparation.Inputs.Single(input => input.Column == "CRP").Scale,
             Is.InRange(1, 100));
         Assert.That(job.Cohort.Patients, Is.EqualTo(240));
     }
@@ -175,10 +177,7 @@ public sealed class OwnTablesTests
     [Test]
     public void A_hospital_without_outcomes_or_with_its_own_codes_for_them_is_named()
     {
-        SimulationOptions Job(string atOne) => MadeUp($"if(range % 3 = 1, {atOne}, range % 2) AS died, range % 47 AS age") with
-        {
-            Overrides = [new("job.cohort.minimum", "2"), new("job.secure-aggregation.enabled", "off")],
-        };
+        SimulationOptions Job(string atOne) => MadeUp($"if(range % 3 = 1, {atOne}, range % 2) AS died, range % 47 AS age");
         Assert.That(Describe(Job("0")).Notes, Has.Some.Match("^h1: .*'died' is constant"));
         Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("300 at h1"));
         Assert.That(Describe(Job("NULL")).Shown.Hospitals, Is.EqualTo(2));
@@ -293,6 +292,9 @@ public sealed class OwnTablesTests
     private SimulationOptions Options =>
         new(Path.Combine(_folder, "job.conf"), _folder, Path.Combine(_folder, "out"), [], Fresh: false);
 
-    private static DescribedPatients Describe(SimulationOptions options) => SimulatedJob.Describe(
-        options with { Overrides = [.. options.Overrides, new("job.analysis", "describe")] }, default);
+    private static DescribedPatients Describe(SimulationOptions options)
+    {
+        var describing = options with { Overrides = [.. options.Overrides, new("job.analysis", "describe")] };
+        return SimulatedAnalysis.RunAsync(describing, default).GetAwaiter().GetResult().Description!;
+    }
 }

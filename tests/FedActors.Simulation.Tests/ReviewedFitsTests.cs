@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Tests;
 
@@ -110,7 +110,7 @@ public sealed class ReviewedFitsTests
             var job = SimulatedJob.Load(options, CancellationToken.None);
             var hospitals = job.Cohort.Hospitals.Select(one =>
                 new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
-            return (await DirectFederation.RunAsync(job.Submitted, AnalysisCatalog.Create(job.Submitted), [.. hospitals])).Result;
+            return (await DirectFederation.RunAsync(job.Run, [.. hospitals])).Result;
         }
         finally
         {

@@ -1,8 +1,14 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
@@ -25,6 +27,21 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
 
     /// <summary>The job as a node derives it.</summary>
     public TrainingJob Bind() => TrainKind.Bind(JobContext.Read(Compile()));
+
+    /// <summary>Why no node opens the job, or why so many hospitals cannot carry it out; empty if they can.</summary>
+    public ImmutableArray<Fault> FindFaults(int hospitals = 5)
+    {
+        try
+        {
+            var run = Open(AnalysisCatalog.BuiltIn.Create);
+            var faults = run.FindFaults(MadeUpStudy.NameHospitals(hospitals), file: "");
+            return [.. faults.Select(fault => fault with { Where = fault.Where.TrimStart(':', ' ') })];
+        }
+        catch (FaultException e)
+        {
+            return e.Faults;
+        }
+    }
 
     public SmallJob Named(string name) => this with { Terms = Terms with { Name = name } };
 

@@ -1,5 +1,5 @@
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 
 namespace FedActors.TestKit;

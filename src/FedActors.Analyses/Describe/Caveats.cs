@@ -27,7 +27,8 @@ internal static class Caveats
             result = result.Warn(DescribeFaults.DescriptionCaveat, $"The survival curve leaves out about {leftOut:#,0} "
                 + "patients. Their time is missing, or their event is neither yes nor no.");
         if (shown.Noise > 0)
-            result = result.Warn(AnalysisFaults.NoiseCaveat, $"One count is off by roughly {shown.Noise:#,0}, a total by "
+            result = result.Warn(AnalysisFaults.NoiseCaveat,
+                $"One count is off by roughly {shown.Noise:#,0}, a total by "
                 + "more. With noise, a hospital counts only its training patients, about four of five. If a patient "
                 + "has several records, they share one count. A mean or a deviation that the noise makes unreliable "
                 + "is left out.");

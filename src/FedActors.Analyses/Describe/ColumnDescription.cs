@@ -73,7 +73,8 @@ public sealed record ColumnDescription(
 
     // One patient can be unusual in several groups. So if patients have several records, the cross-table counts the
     // patients below and above the usual values.
-    private static long UnusualOf(CountAxis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
+    private static long UnusualOf(
+        CountAxis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
     {
         // The usual values can lie in several fine bins. So find the fullest range that is as wide as an equal bin.
         var (edges, width) = (axis.Edges, Histogram.BinWidth(1.001 * summary.Deviation));

@@ -52,7 +52,8 @@ public static class CountingJob
     private static CountAxis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
         summaries.GetValueOrDefault(target.Column) switch
         {
-            { Words.Length: >= 2 and <= PatientStatistics.MostClasses } => CountAxis.OfWords(target.Column, target.Classes),
+            { Words.Length: >= 2 and <= PatientStatistics.MostClasses } =>
+                CountAxis.OfWords(target.Column, target.Classes),
             { IsBinary: true, Known: > 0 } => CountAxis.YesOrNo(target.Column),
             _ => null,
         };
@@ -61,6 +62,7 @@ public static class CountingJob
     {
         if (input.Kind == ColumnKind.Category)
             return new CountAxis(input, []);
-        return new CountAxis(input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : Histogram.EdgesOf(summary));
+        return new CountAxis(
+            input with { Kind = ColumnKind.Number }, summary.IsBinary ? [0.5] : Histogram.EdgesOf(summary));
     }
 }

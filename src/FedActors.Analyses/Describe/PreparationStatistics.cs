@@ -75,7 +75,8 @@ public static class PreparationStatistics
         if (inputs.IsEmpty
             && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
             throw new FaultException(new Fault(
-                DescribeFaults.ConstantColumn, "Most columns have no value in the rows that have a target.", "job.inputs",
+                DescribeFaults.ConstantColumn, "Most columns have no value in the rows that have a target.",
+                "job.inputs",
                 OneRowAdvice));
         if (inputs.IsEmpty)
             throw new FaultException(new Fault(DescribeFaults.ConstantColumn, "No column can be an input of the model.",

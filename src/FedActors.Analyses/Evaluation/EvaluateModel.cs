@@ -37,7 +37,8 @@ public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
         if (job.Evaluation.Horizon is { } time && state.Find<Baseline>() is { } baseline && time > baseline.Horizon)
             result = result.Warn(AnalysisFaults.ModelDoubtful, baseline.ExplainShorterHorizon(time));
         if (FindObstacle(state) is { } obstacle)
-            return result.Warn(AnalysisFaults.NotEvaluated, $"The hospitals did not test {NameTested(job)}. {obstacle}");
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                $"The hospitals did not test {NameTested(job)}. {obstacle}");
         var sums = state.Find<TestSums>()!;
         var usesHeldOut = state.Find<TrainingCohort>()!.HeldOut > 0;
         result = Ask(state).Test.Publish(sums.Histogram, sums.Measures!, result);
@@ -54,7 +55,8 @@ public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
 
     internal static JobResult WarnOfOtherOutcomes(JobResult result, TestSums sums) => sums.OtherOutcomes == 0
         ? result
-        : result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the program sent are not the values of the target, "
+        : result.Warn(AnalysisFaults.ModelDoubtful,
+            "The outcomes that the program sent are not the values of the target, "
             + $"at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
 
     internal static JobResult WarnOfReversedRanks(JobResult result)

@@ -34,7 +34,8 @@ public sealed class EvaluateOwnMetrics(Func<State, TrainingJob> jobIn) : IAnalys
         var totals = state.Find<OwnMetricTotals>();
         var obstacle = totals?.Failures > 0 ? EvaluateModel.DescribeFailures(totals.Failures) : null;
         if (totals is null || obstacle is not null)
-            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals did not compute the job's own metrics for the "
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                "The hospitals did not compute the job's own metrics for the "
                 + $"final model. {obstacle ?? EvaluateModel.FindObstacle(job, state)}");
         var fewest = FederatedEvaluation.FindFewestPatients(job);
         foreach (var sums in FederatedEvaluation.ReadOwn(job, totals.Counts))
@@ -49,7 +50,8 @@ public sealed class EvaluateOwnMetrics(Func<State, TrainingJob> jobIn) : IAnalys
     {
         var name = sums.Metric.Name;
         if (sums.Estimate(fewest) is not { } own)
-            return result.Warn(AnalysisFaults.NotEvaluated, $"The result has no '{name}', because the program sent it for "
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                $"The result has no '{name}', because the program sent it for "
                 + $"fewer than {fewest} held-out patients. Send it under this name, or hold out more patients.");
         var undefined = sums.Tested - sums.Patients;
         if (undefined > 0)
@@ -61,7 +63,8 @@ public sealed class EvaluateOwnMetrics(Func<State, TrainingJob> jobIn) : IAnalys
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"'{name}' has no interval, because the program sent "
                 + "one mean for a hospital. Send one value for each held-out patient.");
         if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
-            result = result.Warn(AnalysisFaults.MetricIncomplete, $"The range of '{name}' is so wide that its values were "
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
         var metrics = result.Metrics ?? new TestedMetrics { N = sums.Tested };
         var tested = result.Evaluation ?? new TestedPatients(HeldOut: true, sums.Tested);

@@ -25,7 +25,8 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     // Every patient adds 1 to the histogram.
     private JobContext Counting => job.Job.With(job.Privacy with { Clip = 1, SamplingRate = 1 });
 
-    private StepNoise Noise => field ??= StepNoise.ForSum(Counting, NoisyTestQuestion.Cells, job.Privacy.EvaluationShare);
+    private StepNoise Noise =>
+        field ??= StepNoise.ForSum(Counting, NoisyTestQuestion.Cells, job.Privacy.EvaluationShare);
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds ? PlanStep(state) : null;
 

@@ -90,7 +90,8 @@ public static class FederatedEvaluation
     }
 
     /// <summary>The least number of patients behind a published mean.</summary>
-    public static int FindFewestPatients(TrainingJob job) => Math.Max(job.Job.MinimumCount, job.Evaluation.MinimumPatients);
+    public static int FindFewestPatients(TrainingJob job) =>
+        Math.Max(job.Job.MinimumCount, job.Evaluation.MinimumPatients);
 
     /// <summary>The sums of the job's declared metrics.</summary>
     /// <param name="counts">Begins with the totals of each metric.</param>

@@ -15,10 +15,16 @@ internal static class FinalPredictions
     private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
 
     /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
-    public static Predictor CreatePredictor(TrainingJob job, GlobalModel weights, bool usesHeldOut) => (patients, stop) =>
-        (usesHeldOut ? patients.Test : patients.Train).Usable(job.Model.Preparation).Count == 0
-            ? new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)))
-            : GetAsync(patients, job, weights, stop);
+    public static Predictor CreatePredictor(TrainingJob job, GlobalModel weights, bool usesHeldOut)
+    {
+        return (patients, stop) =>
+        {
+            var tested = usesHeldOut ? patients.Test : patients.Train;
+            if (tested.Usable(job.Model.Preparation).Count == 0)
+                return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
+            return GetAsync(patients, job, weights, stop);
+        };
+    }
 
     /// <summary>Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its
     /// model.</summary>

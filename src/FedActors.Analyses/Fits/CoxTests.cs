@@ -42,7 +42,8 @@ internal sealed class CoxTests(FitMethod method, Fit fit, Design design, Estimat
         if (!estimates.IsConverged)
             return result;
         if (fit.Final!.Trend!.EventsAtZero > 0)
-            return result.Warn(AnalysisFaults.EstimateMissing, "Proportional hazards were not tested, because some events "
+            return result.Warn(AnalysisFaults.EstimateMissing,
+                "Proportional hazards were not tested, because some events "
                 + "have the time 0, which has no logarithm. Add 1 to all times, as in Surv(days + 1, died).");
         return AddProportionalHazards(result, fit.Final.Trend);
     }

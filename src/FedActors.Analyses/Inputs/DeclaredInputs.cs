@@ -118,7 +118,8 @@ public static class DeclaredInputs
     {
         var columns = target.Columns.Select(column => dictionary.Find(column)!).ToList();
         if (columns.Find(column => column.Type == ColumnType.File) is { } files)
-            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed, $"The target '{files.Name}' names files.",
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
+                $"The target '{files.Name}' names files.",
                 where, "Remove the target. A program gets all files. Declare its metrics in evaluation.metrics."));
         if (target.Kind == OutcomeKind.Labels)
         {

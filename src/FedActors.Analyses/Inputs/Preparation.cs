@@ -7,8 +7,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace FedActors.Analyses.Inputs;
 
 /// <summary>
-/// How the columns of the patients' table become the inputs and the target of a model. <c>model.json</c> contains it, so
-/// that anyone can apply the model to new patients.
+/// How the columns of the patients' table become the inputs and the target of a model. <c>model.json</c> contains it,
+/// so that anyone can apply the model to new patients.
 /// </summary>
 /// <param name="Inputs">In the order of the model's inputs. Empty if the query's columns decide.</param>
 public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Target)

@@ -91,7 +91,8 @@ public static class ModelJson
             : settings;
     }
 
-    private static ImmutableArray<T>? ReadList<T>(JsonNode? list) => list?.AsArray().Select(ReadItem<T>).ToImmutableArray();
+    private static ImmutableArray<T>? ReadList<T>(JsonNode? list) =>
+        list?.AsArray().Select(ReadItem<T>).ToImmutableArray();
 
     private static T ReadItem<T>(JsonNode? item) =>
         item is null ? throw new JsonException("A list has an empty entry.") : item.GetValue<T>();

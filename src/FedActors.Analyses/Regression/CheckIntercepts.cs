@@ -53,7 +53,8 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
         if (moved.Count == 0)
             return result;
         var keys = regression.Plan.Propensity is null ? "job.formula" : "job.formula and job.propensity.formula";
-        return result.Warn(RegressionFaults.HospitalConfounds, "The hospital may be a confounder. An own intercept for each "
+        return result.Warn(RegressionFaults.HospitalConfounds,
+            "The hospital may be a confounder. An own intercept for each "
             + $"hospital would move {HospitalChecks.Some(moved, MostNamed)} standard errors. To compare patients only "
             + $"within their hospital, add strata(hospital) to {keys}.");
     }

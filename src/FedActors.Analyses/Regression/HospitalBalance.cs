@@ -63,7 +63,8 @@ internal sealed class HospitalBalance(double[] totals)
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");
         if (hasStrata || !(Standardise(WeightedAt) > balanced) || IsChance())
             return result;
-        return result.Warn(RegressionFaults.HospitalConfounds, "After weighting, the arms still differ by hospital, so the "
+        return result.Warn(RegressionFaults.HospitalConfounds,
+            "After weighting, the arms still differ by hospital, so the "
             + "hospital may be a confounder. Add strata(hospital) to job.propensity.formula.");
     }
 

@@ -36,7 +36,9 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
     private JobResult Explain(JobResult result) => result.Explain(
         "The metrics come from leave-one-hospital-out validation. Each hospital removed its own part from the total "
         + "derivatives, took one Newton step, and tested that model on its own patients. "
-        + (regression.Settings.Family == RegressionFamily.Gaussian ? "This equals a refit." : "This approximates a refit.")
+        + (regression.Settings.Family == RegressionFamily.Gaussian
+            ? "This equals a refit."
+            : "This approximates a refit.")
         + " The predictions of all hospitals were pooled, without weights.");
 
     private TestedModel? CreateModel(State state)

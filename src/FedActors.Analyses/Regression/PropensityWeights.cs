@@ -96,7 +96,8 @@ internal sealed class PropensityWeights : IAnalysis
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
         string[] unbalanced = [.. rows.Where(row => Math.Abs(row.Values[^1]) > Balanced).Select(row => row.Labels[0])];
         if (unbalanced.Length > 0)
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "After weighting, the arms still differ by more than "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful,
+                "After weighting, the arms still differ by more than "
                 + $"{Balanced} standard deviations in {FitReport.Quote(unbalanced)}. Improve the propensity model.");
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "

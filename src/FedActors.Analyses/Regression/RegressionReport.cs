@@ -56,7 +56,8 @@ internal sealed class RegressionReport
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
         var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
         if (_job.Plan.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
-            result = result.Warn(AnalysisFaults.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', "
+            result = result.Warn(AnalysisFaults.EstimateMissing,
+                $"The rows are weighted to compare '{treatment.Name}', "
                 + "but the formula has no such term. Add it to estimate its effect.");
         foreach (var term in Model.Formula.Terms)
             result = result.Add(_estimates.Test(term.Name, Columns.Where(k => _design.Columns[k].Term == term)));
@@ -169,7 +170,8 @@ internal sealed class RegressionReport
             yield return (AnalysisFaults.AssumptionDoubtful, "The standard errors take each weight for a number of "
                 + "patients, so they depend on the unit of the weights. Set errors = hc0.");
         if (_fit.Counts!.Overlapping > 0 && Model.Survival is { Start: null })
-            yield return (AnalysisFaults.EntryTimesMissing, "Patients have several rows, and each counts as at risk from "
+            yield return (AnalysisFaults.EntryTimesMissing,
+                "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
         var rareGroups = _job.Cohort.Read(_state).ListSmallGroups(FitReport.EnoughPatients);
         if (Errors != StandardErrors.Model && rareGroups.FirstOrDefault().Grouping is { } rare)
@@ -183,7 +185,8 @@ internal sealed class RegressionReport
             var unit = _method.Weights == WeightKind.Frequency ? 1 : _fit.Moments!.MeanWeight;
             var dispersion = final.Glm!.Pearson / unit / _estimates.ResidualDf;
             if (dispersion > MostDispersion)
-                yield return (AnalysisFaults.AssumptionDoubtful, $"The counts vary {NumberText.Of(dispersion, 3)} times "
+                yield return (AnalysisFaults.AssumptionDoubtful,
+                    $"The counts vary {NumberText.Of(dispersion, 3)} times "
                     + "as much as Poisson's, so the errors are too small. Set errors = hc0, "
                     + "or family = negative-binomial.");
         }

@@ -51,7 +51,8 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
             result = WarnOfEarlyEnd(survival.NameGroup(group), table, result);
         var bias = tables.Max(table => table.BoundRounding(Small.Minimum));
         if (bias > VisibleBias)
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the "
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful,
+                "Many patients are censored between two times of the "
                 + $"grid. So the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage "
                 + "points. List more times.");
         var estimator = survival.Causes == 1

@@ -147,7 +147,8 @@ internal sealed class SurvivalJob
         if (Times.IsEmpty)
             result = result.Explain("The job names no times, so it has no curves.");
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
-            result = result.Warn(AnalysisFaults.EstimateMissing, "strata() only affects the test between groups, and this "
+            result = result.Warn(AnalysisFaults.EstimateMissing,
+                "strata() only affects the test between groups, and this "
                 + "job has no groups. For a curve of each value, write the column as a term.");
         return result;
     }

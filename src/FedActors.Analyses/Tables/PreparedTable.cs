@@ -37,7 +37,8 @@ public static class PreparedTable
         {
             if (table.Find(input.Column) is { IsText: true } text && text.NumbersOfWords.All(double.IsNaN)
                 && !text.Words.All(ColumnChecks.IsGapAmongNumbers))
-                return new Fault(AnalysisFaults.HospitalUnfit, $"'{input.Column}' is a number in the job and a word here.",
+                return new Fault(AnalysisFaults.HospitalUnfit,
+                    $"'{input.Column}' is a number in the job and a word here.",
                     "job.inputs", "Let the query of every hospital return the same kind of value.");
         }
         foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
@@ -49,7 +50,8 @@ public static class PreparedTable
                     $"Read it as text: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
             if (table.Find(input.Column) is { IsText: false }
                 && input.Values.All(value => double.IsNaN(Column.NumberOf(value))))
-                return new Fault(AnalysisFaults.HospitalUnfit, $"'{input.Column}' is a word in the job and a number here.",
+                return new Fault(AnalysisFaults.HospitalUnfit,
+                    $"'{input.Column}' is a word in the job and a number here.",
                     "job.inputs", "Let the query of every hospital return the same kind of value. Words such as F can "
                     + $"be read as false: read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}}).");
         }

@@ -26,7 +26,7 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
 
     /// <param name="rows">Patient after patient.</param>
     /// <param name="patientOf">The patient of each row of the table.</param>
-    internal static Records Of(Table table, int[] rows, int[] patientOf)
+    public static Records Of(Table table, int[] rows, int[] patientOf)
     {
         var patients = new int[rows.Length];
         for (var i = 1; i < rows.Length; i++)

@@ -88,7 +88,8 @@ public static class ModelRules
             $"An update of this model has more than {LongestUpdate:#,0} numbers.",
             "Use fewer inputs, or smaller hidden layers.");
         var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.tensors",
-            "The list does not describe tensors.", "Remove the key, and name the file with the start weights in start.");
+            "The list does not describe tensors.",
+            "Remove the key, and name the file with the start weights in start.");
         if (model.IsProgram && model.Tensors.IsEmpty)
             return noTensors;
         try
@@ -176,6 +177,7 @@ public static class ModelRules
         var names = string.Join(", ", job.ListMetrics().Select(metric => metric.Name));
         var fix = names.Length > 0 ? $"Choose one of: {names}." : "Name a target, or declare it in evaluation.metrics.";
         return SettingFault.Describe(
-            TrainerFaults.MetricNotOfModel, "evaluation.metric", $"{model} has no metric {job.Evaluation.Metric}.", fix);
+            TrainerFaults.MetricNotOfModel, "evaluation.metric",
+            $"{model} has no metric {job.Evaluation.Metric}.", fix);
     }
 }

@@ -110,7 +110,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             return null;
         var preparation = plan.Preparation;
         if (!preparation.IsDecided)
-            return new Fault(AnalysisFaults.HospitalUnfit, "The job does not say how to prepare its inputs.", "job.inputs",
+            return new Fault(AnalysisFaults.HospitalUnfit,
+                "The job does not say how to prepare its inputs.", "job.inputs",
                 "A sum must decide the inputs before the first round.");
         if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
             return misfit;

@@ -9,6 +9,7 @@ using System.Runtime.InteropServices;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -38,7 +39,8 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         if (!Job.HasNoise)
             return MakePlainAsync(encoded, stop);
 
-        var training = new PrivateTraining(Job, Code.Parties, input.Noise!.Random);
+        var random = input.Noise!.Random;
+        var training = new PrivateTraining(Job, new NoisySum(step.Noise!, Code.Parties, random), random);
         return Job.Privacy.Mode switch
         {
             PrivacyMode.Hospital => ProtectHospitalAsync(training, encoded, stop),

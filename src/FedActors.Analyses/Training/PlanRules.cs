@@ -100,8 +100,8 @@ public static class PlanRules
                 "Train a model such as logistic-regression, or set mode = hospital or off.");
         if (model.Kind == ModelKind.Mlp && model.Layout.Length > ExactSums.MostDimension)
             yield return RefuseMode(
-                $"The mlp has {model.Layout.Length} weights. Clipped gradients can be added in single precision only up "
-                    + $"to {ExactSums.MostDimension} weights.",
+                $"The mlp has {model.Layout.Length} weights. Clipped gradients can be added in single precision "
+                    + $"only up to {ExactSums.MostDimension} weights.",
                 "Train a smaller network, or set mode = hospital or off.");
     }
 

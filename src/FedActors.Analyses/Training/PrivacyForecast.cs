@@ -64,7 +64,8 @@ public sealed record PrivacyForecast(
                 "job.privacy", "Report it: the two accountants must not contradict each other."));
 
         var found = MembershipBound.Found(accountant, FalseAlarms);
-        var forecast = new PrivacyForecast(noise.Multiplier, enforced, shown, TraceCourse(noise, terms), null, [], found);
+        var forecast = new PrivacyForecast(
+            noise.Multiplier, enforced, shown, TraceCourse(noise, terms), null, [], found);
         if (size is not { } known)
             return forecast;
         return forecast with

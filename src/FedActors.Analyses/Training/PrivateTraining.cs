@@ -19,18 +19,16 @@ namespace FedActors.Analyses.Training;
 /// <summary>
 /// The functions that a hospital runs after it charged its ledger. Each call is a release and draws new noise.
 /// </summary>
-/// <param name="hospitals">Those invited to the round.</param>
+/// <param name="sums">Makes the sums of this round, with the noise of the job.</param>
 /// <param name="random">The operating system's generator.</param>
-public sealed class PrivateTraining(TrainingJob job, int hospitals, IRandomSource random)
+public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSource random)
 {
-    private readonly NoisySum _sums = new(job.Noise!, hospitals, random);
-
     /// <summary>The grid of the released sums.</summary>
-    public NoisyGrid Grid => _sums.Grid;
+    public NoisyGrid Grid => sums.Grid;
 
     /// <summary>The exception of a trainer that failed; null if none did. The hospital then releases only
     /// noise.</summary>
-    public Exception? Cause => _sums.Cause;
+    public Exception? Cause => sums.Cause;
 
     /// <summary>Trains for a round with all of the noise inside the hospital.</summary>
     /// <param name="nominalPatients">The hospital's public number of patients, at least 1.</param>
@@ -47,7 +45,7 @@ public sealed class PrivateTraining(TrainingJob job, int hospitals, IRandomSourc
         using var sum = MemoryPool<double>.Shared.Rent(model.Length);
         for (var step = 0; step < job.Training.LocalSteps; step++)
         {
-            await _sums.AddClippedAsync(trainer, noise, update, sum.Memory[..model.Length], stop);
+            await sums.AddClippedAsync(trainer, noise, update, sum.Memory[..model.Length], stop);
             Step(sum.Memory.Span[..model.Length], update.Span, model.Span, perPatient, noise);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
@@ -60,7 +58,7 @@ public sealed class PrivateTraining(TrainingJob job, int hospitals, IRandomSourc
     /// <param name="released">As long as <paramref name="model"/>; overwritten.</param>
     public ValueTask ReleaseAsync(
         IClipsPatients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop) =>
-        _sums.ReleaseAsync(trainer, model, released, stop);
+        sums.ReleaseAsync(trainer, model, released, stop);
 
     /// <summary>
     /// A whole hospital's update as one contribution: clipped to half of the job's clip, with this hospital's share of

@@ -100,5 +100,6 @@ internal static class TrainingBinder
     }
 
     private static FaultException RefuseStart(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned,
-        "start-from", what, "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
+        "start-from", what,
+        "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
 }

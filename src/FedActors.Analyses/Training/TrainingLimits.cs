@@ -89,7 +89,8 @@ public sealed record TrainingLimits(
     private RuleVerdict CheckRange(TrainingJob job)
     {
         var range = job.SecureAggregation.Range;
-        return Judge("minimum-range", range >= MinimumRange, $"range {Write(range)}", $"at least {Write(MinimumRange)}");
+        return Judge(
+            "minimum-range", range >= MinimumRange, $"range {Write(range)}", $"at least {Write(MinimumRange)}");
     }
 
     private RuleVerdict CheckCap(TrainingJob job)

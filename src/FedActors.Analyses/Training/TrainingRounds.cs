@@ -125,7 +125,8 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
             return result;
         var best = state.Find<ModelSelection>() ?? ModelSelection.None;
         if (best.Incomplete > 0)
-            result = result.Warn(AnalysisFaults.MetricIncomplete, $"{best.Incomplete} evaluations during the training had "
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"{best.Incomplete} evaluations during the training had "
                 + "fewer patients than another one. They could neither choose the model nor stop the training, so a "
                 + "better model may have been missed. A hospital was absent, or a metric was undefined.");
         if (best is { Round: 0, Worse: 0 })

@@ -17,8 +17,8 @@ public sealed record ValidateSettings
         + "model.from.", Example = "\"plogis(-5 + 0.04 * age)\"")]
     public string? Prediction { get; init; }
 
-    [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, 0.02, and "
-        + "each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
+    [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
+        + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
     public ImmutableArray<double>? Thresholds { get; init; }
 
     /// <summary>What the columns meant to the regression that <c>model.from</c> names: its

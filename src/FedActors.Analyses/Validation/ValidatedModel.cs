@@ -87,7 +87,8 @@ internal sealed class ValidatedModel : IValidated
     {
         var inputs = _preparation.Inputs.Where(input => input.Kind == ColumnKind.Category);
         foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Values).Any()))
-            result = result.Warn(AnalysisFaults.InputsChanged, $"The model does not know all values of '{input.Column}'. "
+            result = result.Warn(AnalysisFaults.InputsChanged,
+                $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
         return result.Explain($"We tested a finished model ({NameKind()}, SHA-256 {_hash}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "

@@ -58,7 +58,8 @@ internal sealed class ValidationJob
         }
 
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
-            yield return new Sequence(new Calibration(_job, cohort, _validated.Outcome, Target, CreateModel).ListParts());
+            yield return new Sequence(
+                new Calibration(_job, cohort, _validated.Outcome, Target, CreateModel).ListParts());
         if (finished is { Evaluation.Metrics.IsEmpty: false })
             yield return new EvaluateOwnMetrics(_ => finished);
     }

@@ -105,7 +105,8 @@ public static class PaperTables
         var rows = tests.Select(test => new[]
         {
             test.Name, $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}",
-            test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}", ResultText.PValue(test.P),
+            test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}",
+            ResultText.PValue(test.P),
         });
         return new TextTable("test-table", "Tests", ["Test", "Statistic", "df", "p"], [.. rows])
         {

@@ -19,7 +19,8 @@ public sealed class LinkDoor(int port, Func<string, string?> redeem, TimeSpan se
         + "At a hospital, run 'fedactors console --config NODE.conf' again.";
 
     // A browser sends a cookie to every port of a host, and so to other users' programs. They cannot guess its path.
-    protected internal override PathString Root { get; } = $"/{RandomNumberGenerator.GetHexString(16, lowercase: true)}";
+    protected internal override PathString Root { get; } =
+        $"/{RandomNumberGenerator.GetHexString(16, lowercase: true)}";
 
     protected internal override void Listen(KestrelServerOptions kestrel) => kestrel.Listen(IPAddress.Loopback, port);
 

@@ -1,29 +1,26 @@
 using System.Collections.Immutable;
 using CsCheck;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 
 namespace FedActors.Analyses.Tests.Describe;
 
 /// <summary>Two columns are counted, so the clip is the root of 2.</summary>
 public class NoisyStatisticsTests
 {
-    private static readonly JobPlan Plan = new(
-        "job", 1, 0, new Preparation(
+    private static readonly JobInputs Inputs = new(
+        Plans.Small().Bind().Job.With(new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4)),
+        new Preparation(
         [
             new InputPlan("age") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 100 },
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] },
-        ], new TargetPlan()).In(new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing }),
-        new TrainingPlan(Algorithm.Sum, 1, 1, 1, null, 0),
-        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
+        ], new TargetPlan()),
+        InputUse.Description);
 
-    private static readonly SumStep Step = (SumStep)new DescribePatients(Plan, _ => Plan).NextStep(State.Empty)!;
+    private static readonly SumStep Step = (SumStep)new DescribePatients(Inputs).NextStep(State.Empty)!;
     private static readonly ImmutableArray<Question> Questions = ((Questionnaire)Step.Question).Questions;
 
     [Test]
@@ -32,7 +29,7 @@ public class NoisyStatisticsTests
         {
             var alone = Sum([.. records], [.. records.Select(_ => 0)]);
             // A sum in doubles is rounded.
-            Assert.That(Length(alone), Is.LessThanOrEqualTo(Step.Plan.Privacy.Clip * (1 + 1e-15)));
+            Assert.That(Length(alone), Is.LessThanOrEqualTo(Step.Noise!.Privacy.Clip * (1 + 1e-15)));
             // The other patient's records stay as they are.
             var (own, both) = (Sum([(50, 0)], [0]), Sum([.. records, (50, 0)], [.. records.Select(_ => 0), 1]));
             Assert.That(both.Zip(own, (sum, one) => sum - one), Is.EqualTo(alone).Within(1e-12));
@@ -85,8 +82,8 @@ public class NoisyStatisticsTests
     // count: the noisy count for a value of the target, and a group of the input.
     private static ColumnDescription ByTarget(InputPlan input, Func<bool, int, double> count)
     {
-        var open = new Preparation([input], new TargetPlan { Column = "died" }).In(Plan.Model);
-        var plan = NoisyStatistics.Plan(Plan with { Model = open });
+        var open = new Preparation([input], new TargetPlan { Column = "died" });
+        var plan = NoisyStatistics.Plan(open);
         var question = (GroupsQuestion)plan.Questions[0];
         var groups = question.Axes[1].Groups;
         // The last row of the counts holds patients without a target.
@@ -99,7 +96,7 @@ public class NoisyStatisticsTests
     {
         var days = new InputPlan("days") { Kind = ColumnKind.Number, Minimum = 0, Maximum = 200 };
         var open = new Preparation([days], new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
-        var plan = NoisyStatistics.Plan(Plan with { Model = open.In(Plan.Model) });
+        var plan = NoisyStatistics.Plan(open);
         // 23 groups of those who left alive, then 23 of those who died.
         var sums = new double[plan.Length];
         (sums[21], sums[23 + 1], sums[23 + 2]) = (750, 252, -2);
@@ -113,7 +110,7 @@ public class NoisyStatisticsTests
     {
         var sex = new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["f", "m"] };
         var open = new Preparation([sex], new TargetPlan { Column = "arm", Classes = ["A", "B", "C"] });
-        var plan = NoisyStatistics.Plan(Plan with { Model = open.In(Plan.Model) });
+        var plan = NoisyStatistics.Plan(open);
         // A, B, C, other, missing. Each has f, m, other, missing.
         var statistics = PatientStatistics.Of(plan.Questions, [60, 40, 2, -2, 30, 20, 0, 0, 10, 20, 0, 0, 70, 5, 0, 0, 2, -2, 0, 0]);
         Assert.That(statistics.Groups, Is.EqualTo((TargetGroup[])[new("A", 100), new("B", 50), new("C", 30)]));
@@ -152,8 +149,8 @@ public class NoisyStatisticsTests
     private static PatientStatistics Counted(TargetPlan target, params (string Name, double[] Values)[] columns)
     {
         var input = new InputPlan(columns[0].Name) { Kind = ColumnKind.Number, Minimum = 0, Maximum = target == Survival ? 5 : 1 };
-        var open = new Preparation([input], target).In(Plan.Model);
-        var plan = NoisyStatistics.Plan(Plan with { Model = open });
+        var open = new Preparation([input], target);
+        var plan = NoisyStatistics.Plan(open);
         var records = MadeUpColumns.RecordsOf(
             columns[0].Values.Length, [.. columns.Select(column => new Column(column.Name, column.Values))]);
         var sums = new double[plan.Length];
@@ -171,7 +168,7 @@ public class NoisyStatisticsTests
         var sum = new double[Step.Question.Length];
         NoisyStatistics.ClippedSum([.. Questions.Cast<GroupsQuestion>()],
             new Records(table, [.. Enumerable.Range(0, records.Length)], patients), [.. patients.Distinct()],
-            Step.Plan.Privacy.Clip, sum);
+            Step.Noise!.Privacy.Clip, sum);
         return sum;
     }
 

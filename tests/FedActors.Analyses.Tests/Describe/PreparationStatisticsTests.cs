@@ -1,14 +1,13 @@
 using CsCheck;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using MathNet.Numerics.Distributions;
@@ -18,12 +17,7 @@ namespace FedActors.Analyses.Tests.Describe;
 /// <summary>The sum of the hospitals' answers is what one large table would answer.</summary>
 public class PreparationStatisticsTests
 {
-    private static readonly JobPlan Plan = new(
-        "job", 1, 0, new ModelPlan(ModelKind.LogisticRegression, []),
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0),
-        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 32, 8, WeightCap: 40, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auto));
+    private static readonly TrainingJob Plan = Plans.Small(patients: 0).Bind();
 
     private static readonly TargetPlan Ill = new() { Column = "ill", Kind = OutcomeKind.Binary };
 
@@ -63,14 +57,13 @@ public class PreparationStatisticsTests
         using var files = new PatientFiles();
         var table = files.Read("SELECT range AS x, range < 37 AS ill FROM range(300)");
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        var open = Plan.With(new Preparation([new InputPlan("x")], Ill));
+        var open = ForModel(new Preparation([new InputPlan("x")], Ill));
         var sums = new double[PreparationStatistics.Before(open).Length];
         Question.Answer(PreparationStatistics.Before(open).Questions, new Records(table, rows, rows), sums);
-        var result = new JobResult("job", "train", []).WithModel(PreparationStatistics.Complete(open, sums));
+        var decided = Plan.With(PreparationStatistics.Complete(open, sums).Preparation);
+        var result = new JobResult("job", "train", []).WithModel(decided);
 
         Assert.That(TrainedModel.Read(result, GlobalModel.Of([1, 0])).Threshold, Is.EqualTo(0.12));
-        var withNoise = open with { Privacy = new PrivacyPlan(PrivacyMode.PatientLocal) };
-        Assert.That(Preparation.Of(PreparationStatistics.Complete(withNoise, sums).Model).Target.Share, Is.Null);
     }
 
     [TestCase(1, false)]
@@ -128,10 +121,13 @@ public class PreparationStatisticsTests
     [TestCase(1e-9)]
     public void A_column_with_one_value_is_left_out_and_named(double value)
     {
+        var constant = new InputPlan("x") { IsOptional = true };
+        Records[] hospitals = [RecordsOf([.. Enumerable.Repeat(value, 333)]), RecordsOf([.. Enumerable.Repeat(value, 71)])];
         var notes = new List<string>();
-        var fault = Assert.Throws<FaultException>(() => Complete(
-            [new InputPlan("x") { IsOptional = true }], notes, RecordsOf([.. Enumerable.Repeat(value, 333)]),
-                RecordsOf([.. Enumerable.Repeat(value, 71)])))!;
+
+        var fault = Assert.Throws<FaultException>(() => Complete([constant], hospitals))!;
+        Complete([constant, new InputPlan("ill")], notes, hospitals);
+
         Assert.That(fault.Faults.Single().Number, Is.EqualTo(DescribeFaults.ConstantColumn));
         Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
     }
@@ -140,8 +136,8 @@ public class PreparationStatisticsTests
     public void Counts_of_groups_are_those_of_the_pooled_table() =>
         Gen.Int[0, 9].Array[1, 30].Array[1, 5].Sample(hospitals =>
         {
-            var number = new Axis(new InputPlan("x") { Kind = ColumnKind.Number }, [2, 5]);
-            var ill = new Axis(new InputPlan("ill") { Kind = ColumnKind.Number }, [1]);
+            var number = new CountAxis(new InputPlan("x") { Kind = ColumnKind.Number }, [2, 5]);
+            var ill = new CountAxis(new InputPlan("ill") { Kind = ColumnKind.Number }, [1]);
             var question = new GroupsQuestion([number, ill]);
             var sums = SumOf(new Questionnaire([question]),
                 [.. hospitals.Select(values =>
@@ -309,20 +305,20 @@ public class PreparationStatisticsTests
     [Test]
     public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
     {
-        var (single, job) = (RecordsOf(1, 2, 3, 4), Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) });
-        var first = job with { Model = job.Model with { Kind = ModelKind.None } };
-        var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [single]));
+        var single = RecordsOf(1, 2, 3, 4);
+        var first = ForDescription(new Preparation([new InputPlan("x")], Ill));
+        var second = CountingJob.Of(first.Preparation, SumOf(PreparationStatistics.Before(first), [single]));
         Assert.That(() => PatientStatistics.Of(second.Questions, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
             Throws.TypeOf<FaultException>().With.Message.Contain("count only records"));
     }
 
     [Test]
-    public void A_plan_tells_the_policy_how_many_patients_its_records_belong_to()
+    public void The_sum_tells_how_many_patients_its_records_belong_to()
     {
-        var job = Plan with { Model = new Preparation([new InputPlan("x")], Ill).In(Plan.Model) };
-        var plan = PreparationStatistics.Complete(
+        var job = ForModel(new Preparation([new InputPlan("x")], Ill));
+        var found = PreparationStatistics.Complete(
             job, SumOf(PreparationStatistics.Before(job), [RecordsOf(1, 2, 3, 4) with { Patients = [0, 0, 1, 2] }]));
-        Assert.That((plan.Patients, plan.DistinctPatients), Is.EqualTo((4, 3)));
+        Assert.That((found.Rows, found.Patients), Is.EqualTo((4, 3)));
     }
 
     /// <param name="patients">The patient of each row, ascending.</param>
@@ -340,9 +336,8 @@ public class PreparationStatisticsTests
     {
         var words = records.Table.Find("x")!.Words;
         var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
-        var job = Plan with { Model = new Preparation([input], target).In(Plan.Model) };
-        var first = job with { Model = job.Model with { Kind = ModelKind.None } };
-        var second = CountingJob.Of(first, SumOf(PreparationStatistics.Before(first), [records]));
+        var first = ForDescription(new Preparation([input], target));
+        var second = CountingJob.Of(first.Preparation, SumOf(PreparationStatistics.Before(first), [records]));
         return PatientStatistics.Of(second.Questions, SumOf(second, [records]));
     }
 
@@ -354,12 +349,17 @@ public class PreparationStatisticsTests
 
     private static Preparation Complete(InputPlan[] inputs, TargetPlan target, List<string> notes, Records[] hospitals)
     {
-        var job = Plan with { Model = new Preparation([.. inputs], target).In(Plan.Model) };
+        var job = ForModel(new Preparation([.. inputs], target));
         var sums = SumOf(PreparationStatistics.Before(job), hospitals);
-        var complete = PreparationStatistics.Complete(job, sums, notes);
-        Assert.That(complete.Patients, Is.EqualTo(hospitals.Sum(one => one.Rows.Length)));
-        return Preparation.Of(complete.Model);
+        var complete = PreparationStatistics.Complete(job, sums);
+        notes.AddRange(complete.Notes);
+        Assert.That(complete.Rows, Is.EqualTo(hospitals.Sum(one => one.Rows.Length)));
+        return complete.Preparation;
     }
+
+    private static JobInputs ForModel(Preparation preparation) => new(Plan.Job, preparation, InputUse.Model);
+
+    private static JobInputs ForDescription(Preparation preparation) => new(Plan.Job, preparation, InputUse.Description);
 
     // Mimics a secure sum, which adds whole numbers up to a limit.
     private static double[] SumOf(Questionnaire job, Records[] hospitals)

@@ -1,6 +1,7 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 
 namespace FedActors.Analyses.Tests.Describe;
 
@@ -14,7 +15,7 @@ public sealed class QuestionnaireTests
         var train = new Records(table, [0, 1], [0, 1]);
         var heldOut = new Records(table, [2, 3], [0, 0]);
         await using var patients = new JobPatients(train, heldOut, new TabularTrainer(train, heldOut));
-        var questions = new Questionnaire([new GroupsQuestion([Axis.YesOrNo("sick")]) { IsNoisy = true }]);
+        var questions = new Questionnaire([new GroupsQuestion([CountAxis.YesOrNo("sick")]) { IsNoisy = true }]);
         var counts = new double[questions.Length];
 
         var split = await questions.SplitByPatientAsync(patients, CancellationToken.None);

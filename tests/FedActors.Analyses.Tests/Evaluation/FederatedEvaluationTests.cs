@@ -1,7 +1,10 @@
 using CsCheck;
 using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
@@ -37,7 +40,7 @@ public class FederatedEvaluationTests
 
     private static void AssertMatchesPooled(OutcomeKind outcome, Metrics figures, Metrics all, double step)
     {
-        foreach (var metric in ModelRules.MetricsOf(outcome))
+        foreach (var metric in Metric.ListFor(outcome))
         {
             var error = metric.Name switch
             {
@@ -130,7 +133,7 @@ public class FederatedEvaluationTests
         [Values(3, 49, 1000)] int hospitals, [Values(32, 64)] int bits, [Values(50, 2048)] int cap)
     {
         var plan = Plan(outcome, bits, cap: cap);
-        var code = RoundCode.Choose(plan, round: 1, hospitals, updateLength: 1);
+        var code = TrainingCode.Choose(plan, round: 1, hospitals);
         var counts = new long[code.Counts];
         CountWorst(outcome, cap, FederatedEvaluation.FractionBits(plan, code), counts);
         var residues = new byte[code.Bytes];
@@ -236,13 +239,12 @@ public class FederatedEvaluationTests
     public void With_plain_sums_updates_contain_no_evaluation_counts()
     {
         var plan = Plan();
-        var plain = plan with { SecureAggregation = plan.SecureAggregation with { Enabled = false } };
         var off = plan with { Evaluation = plan.Evaluation with { ByHospitals = false } };
         Assert.That(plan.HospitalsEvaluate);
-        Assert.That(plain.HospitalsEvaluate || off.HospitalsEvaluate, Is.False);
-        Assert.That(CodeOf(plain).Counts + CodeOf(off).Counts, Is.Zero);
+        Assert.That(off.HospitalsEvaluate, Is.False);
+        Assert.That(CodeOf(off).Counts, Is.Zero);
         Assert.That(CodeOf(plan).Counts, Is.EqualTo(FederatedEvaluation.Counts(plan)));
-        Assert.That(RoundCode.Choose(plan, 2, 5, 2).Counts, Is.Zero);
+        Assert.That(TrainingCode.Choose(plan, round: 2, hospitals: 5).Counts, Is.Zero);
     }
 
     [TestCase(PrivacyMode.PatientLocal)]
@@ -250,7 +252,7 @@ public class FederatedEvaluationTests
     [TestCase(PrivacyMode.Hospital)]
     public void Under_differential_privacy_nothing_is_counted(PrivacyMode mode)
     {
-        var plan = Plan() with { Privacy = new PrivacyPlan(mode, Epsilon: 1) };
+        var plan = Plan() with { Job = Plan().Job.With(new PrivacyPlan(mode, Epsilon: 1)) };
         Assert.That(plan.HospitalsEvaluate, Is.False);
         Assert.That(Enumerable.Range(1, 20).Any(round => plan.HospitalsEvaluateIn(round)), Is.False);
         Assert.That(CodeOf(plan).Counts, Is.Zero);
@@ -289,23 +291,22 @@ public class FederatedEvaluationTests
         Assert.That(metrics?.Hospitals, Is.EqualTo(isShown ? 1 : null));
     }
 
-    private static JobPlan Plan(
+    private static TrainingJob Plan(
         OutcomeKind outcome = OutcomeKind.Binary, int ring = 32, int minimum = 5, int cap = 4096) => new(
-        "test", Seed: 1, Patients: 100,
+        Plans.Small(patients: 100, weightCap: cap).WithSums(sums => sums with { RingBits = ring, Range = 0.5 })
+            .Bind().Job,
         new ModelPlan(ModelKind.Mlp, ["x"])
         {
             Outcome = outcome,
             Classes = outcome == OutcomeKind.Class ? ["a", "b", "c"] : [],
         },
         new TrainingPlan(Algorithm.FedAvg, 20, 1, 0.1, null, 0),
-        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, ring, 0.5, cap, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
-        new EvaluationPlan(5, Metric.Auroc, ByHospitals: true, MinimumPatients: minimum));
+        new EvaluationPlan { MinimumPatients = minimum });
 
-    private static FixedPointCode CodeOf(JobPlan plan) => RoundCode.Choose(plan, round: 1, parties: 6, updateLength: 2);
+    private static FixedPointCode CodeOf(TrainingJob plan) => TrainingCode.Choose(plan, round: 1, hospitals: 6);
 
     private static Metrics? FiguresOf(
-        JobPlan plan, IModel model, double[] parameters, PatientTable[] hospitals)
+        TrainingJob plan, IModel model, double[] parameters, PatientTable[] hospitals)
     {
         var code = CodeOf(plan);
         var (sum, one) = (new long[code.Counts], new long[code.Counts]);

@@ -1,7 +1,9 @@
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Numerics;
 
@@ -47,11 +49,11 @@ internal static class MadeUpModel
             OutcomeKind.Real => new TargetPlan { Column = "pressure", Kind = outcome, Centre = 140, Scale = 22.5 },
             _ => new TargetPlan { Column = "ill", Kind = outcome },
         };
-        var plan = new Preparation([.. Inputs], target).In(new ModelPlan(kind, [])
+        var plan = new ModelPlan(kind, [])
         {
             Hidden = kind == ModelKind.Mlp ? [5, 3] : [],
             Activation = name.Contains("relu") ? Activation.Relu : Activation.Tanh,
-        });
+        }.With(new Preparation([.. Inputs], target));
         var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
         return new TrainedModel("made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
         {

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -57,13 +58,13 @@ public class TrainedModelTests
     [Test]
     public void Every_kind_of_model_has_a_formula_of_its_own()
     {
-        var formulas = Enum.GetValues<ModelKind>().Where(kind => kind != ModelKind.None).Select(kind =>
+        var formulas = Enum.GetValues<ModelKind>().Select(kind =>
         {
             var outcome = ModelTraits.Of(kind).Outcomes[0];
             var preparation = new Preparation(
                 [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 }],
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });
-            var plan = preparation.In(new ModelPlan(kind, []));
+            var plan = new ModelPlan(kind, []).With(preparation);
             var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
         });
@@ -84,7 +85,7 @@ public class TrainedModelTests
     public void A_survival_model_predicts_the_risk_up_to_the_baselines_horizon()
     {
         var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
-        var plan = (Preparation.Of(Logistic) with { Target = target }).In(new ModelPlan(ModelKind.Cox, []));
+        var plan = new ModelPlan(ModelKind.Cox, []).With((Logistic.Preparation with { Target = target }));
         var model = new TrainedModel("job", plan, GlobalModel.Of([0.5]), "")
         {
             Baseline = new Baseline([10, 100], [0.1, 0.3], 55),
@@ -100,7 +101,7 @@ public class TrainedModelTests
             new InputPlan("dose") { Kind = ColumnKind.Category, Values = ["0.5", "1.0", "2.0"] },
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M", "m"] },
             new InputPlan("ward") { Kind = ColumnKind.Category, Values = ["icu", "surgery"] }], new TargetPlan { Column = "died" });
-        var plan = preparation.In(new ModelPlan(ModelKind.LogisticRegression, []));
+        var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(preparation);
         var model = new TrainedModel("job", plan, GlobalModel.None, "");
         var table = model.Known(new Table([
             MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"), MadeUpColumns.Words("ward", "ICU", "other")], 2));
@@ -129,8 +130,7 @@ public class TrainedModelTests
         Assert.That(fault.Number, Is.EqualTo(JobFaults.NoModelToStartFrom));
     }
 
-    private static ModelPlan Logistic => new Preparation(
+    private static ModelPlan Logistic => new ModelPlan(ModelKind.LogisticRegression, []).With(new Preparation(
         [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10, Fill = 65 }],
-        new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary })
-            .In(new ModelPlan(ModelKind.LogisticRegression, []));
+        new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
 }

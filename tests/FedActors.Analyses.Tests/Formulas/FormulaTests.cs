@@ -3,7 +3,6 @@ using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -144,7 +143,7 @@ public sealed class FormulaTests
         }
         catch (FaultException e)
         {
-            return e.Faults is [{ Number: FormulaFaults.ExpressionRefused }];
+            return e.Faults is [var fault] && fault.Number == FormulaFaults.ExpressionRefused;
         }
     }
 

@@ -2,7 +2,6 @@ using CsCheck;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -83,7 +82,7 @@ public sealed class RowFilterTests
             }
             catch (FaultException e)
             {
-                return e.Faults is [{ Number: FormulaFaults.ExpressionRefused }];
+                return e.Faults is [var fault] && fault.Number == FormulaFaults.ExpressionRefused;
             }
         }, iter: 5000);
 

@@ -1,9 +1,8 @@
 using System.Numerics.Tensors;
 using CsCheck;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Tests.Models;

@@ -1,8 +1,7 @@
 using CsCheck;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Tests.Models;

@@ -1,7 +1,7 @@
 using System.Runtime.Intrinsics;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
 using MathNet.Numerics.LinearAlgebra;

@@ -1,6 +1,5 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;

@@ -2,6 +2,7 @@ using CsCheck;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Privacy;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Tables;

@@ -1,4 +1,3 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Tables;
 
 namespace FedActors.Analyses.Tests.Tables;

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Tables;
@@ -117,12 +118,12 @@ public class PreparedTableTests
     [TestCase(OutcomeKind.Real, "stage", "FA-2004", "not a number")]
     [TestCase(OutcomeKind.Class, "stage", "FA-2005", "declared values")]
     public void A_target_of_another_kind_is_refused_without_its_values(
-        OutcomeKind kind, string column, FaultNumber number, string says)
+        OutcomeKind kind, string column, string code, string says)
     {
         var target = new TargetPlan { Column = column, Kind = kind, Classes = ["I", "II"], Centre = 0, Scale = 1 };
         var fault = Assert.Throws<FaultException>(
             () => PreparedTable.Of(new Preparation([], target), Outcomes, "the query"))!.Faults.Single();
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((number, "the query")));
+        Assert.That((fault.Number.Code(), fault.Where), Is.EqualTo((code, "the query")));
         Assert.That($"{fault}", Does.Contain(says).And.Not.Contain("III").And.Not.Contain("19"));
     }
 
@@ -177,13 +178,12 @@ public class PreparedTableTests
                 Unit = "µmol/l" },
             Sex with { MarksMissing = true, Missing = MissingRule.Drop },
         ];
-        var plan = new Preparation(inputs,
-            new TargetPlan { Column = "days", Kind = OutcomeKind.Real, Centre = 0, Scale = 3 })
-            .In(new ModelPlan(ModelKind.LinearRegression, []));
-        var read = Preparation.Of(plan);
+        var plan = new ModelPlan(ModelKind.LinearRegression, []).With(new Preparation(inputs,
+            new TargetPlan { Column = "days", Kind = OutcomeKind.Real, Centre = 0, Scale = 3 }));
+        var read = Preparation.Read(plan.Preparation.WriteInputs(), plan.Preparation.WriteTarget());
         Assert.That(plan.Features, Is.EqualTo(new[] { "age", "sex=M", "sex missing" }));
         Assert.That((plan.Outcome, plan.Unit), Is.EqualTo((OutcomeKind.Real, 3)));
-        Assert.That(read.In(plan).Meaning, Is.EqualTo(plan.Meaning));
+        Assert.That(read.IsSameAs(plan.Preparation));
         Assert.That(read.Inputs[0] with { Values = [] }, Is.EqualTo(inputs[0] with { Values = [] }));
         Assert.That(read.Inputs[1].Values, Is.EqualTo(inputs[1].Values));
         Assert.That(read.IsDecided);

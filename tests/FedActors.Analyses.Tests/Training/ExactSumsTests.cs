@@ -1,8 +1,8 @@
 using CsCheck;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Numerics;

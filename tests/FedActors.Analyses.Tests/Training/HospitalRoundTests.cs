@@ -1,10 +1,9 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Training;
 
@@ -14,10 +13,7 @@ public sealed class HospitalRoundTests
     private const int Features = 3;
     private const int Usual = TestRound.UsualPatients;
 
-    private static readonly JobPlan Plan = PrivatePlans.Of(Features) with
-    {
-        Privacy = new PrivacyPlan(PrivacyMode.Off),
-    };
+    private static readonly TrainingJob Plan = PrivatePlans.Of(Features).With(new PrivacyPlan(PrivacyMode.Off)).Bind();
 
     [TestCase(ElementType.Float64)]
     [TestCase(ElementType.Float32)]
@@ -97,63 +93,39 @@ public sealed class HospitalRoundTests
         Assert.That(async () => await round, Throws.InstanceOf<OperationCanceledException>());
     }
 
-    [Test]
-    public async Task Local_layers_replace_those_of_the_global_model_and_stay_at_the_hospital()
-    {
-        var plan = Plan with { Training = Plan.Training with { LocalLayers = ["bias"] } };
-        double[] own = [9];
-        var trainer = new Trainer((task, into) =>
-        {
-            var start = new double[4];
-            ElementType.Float64.Read(task.Model.Span, start);
-            Assert.That(start, Is.EqualTo(new double[] { 0, 0, 0, 9 }));
-            ElementType.Float64.Write([1, 2, 3, 0.5], into);
-            return new TrainingResult(Patients: 7, Loss: 0.5);
-        });
-
-        var (_, sum) = await RunAsync(plan, trainer, own: own);
-
-        Assert.That(sum.Mean, Is.EqualTo(new[] { 1, 2, 3 }).Within(1e-6));
-        Assert.That(own, Is.EqualTo(new[] { 9.5 }));
-    }
-
     [TestCase(PrivacyMode.PatientLocal, true)]
     [TestCase(PrivacyMode.PatientDistributed, true)]
     [TestCase(PrivacyMode.Hospital, false)]
     [TestCase(PrivacyMode.Off, false)]
-    public void Only_a_job_that_protects_patients_needs_a_trainer_that_clips_them(PrivacyMode mode, bool isRefused)
+    public async Task Only_a_job_that_protects_patients_needs_a_trainer_that_clips_them(
+        PrivacyMode mode, bool isRefused)
     {
-        var fault = HospitalRound.Misfit(new Hanging(), PrivatePlans.Of(Features, mode));
+        var step = new TestRound(PrivatePlans.Of(Features, mode).Bind(), new Hanging()).Step;
+        var fault = (await step.PrepareAsync(new TrainerData(new Hanging()))).Fault;
         Assert.That(fault?.Number, isRefused ? Is.EqualTo(TrainingFaults.PrivacyNotTrained) : Is.Null);
     }
 
-    [TestCase(1000, "charged, trained", null)]
-    [TestCase(0.001, "", "FA-6010")]
-    public async Task The_trainer_starts_only_after_the_ledger_has_accepted_the_charge(
-        double budget, string expected, FaultNumber? refusal)
-    {
-        var steps = new List<string>();
-        var round = TestRound.Of(PrivatePlans.Of(Features, PrivacyMode.Hospital), new Trainer((_, _) =>
-        {
-            steps.Add("trained");
-            return default;
-        }), epsilon: budget);
+    [TestCase(1e9, null)]
+    [TestCase(1.1e9, "FA-6041")]
+    [TestCase(double.NaN, "FA-6041")]
+    public void No_hospital_trains_on_weights_beyond_the_bound(double weight, string? code) =>
+        Assert.That(new TrainingStep(Plan, round: 1, GlobalModel.Of([0, weight, 0, 0])).FindFault()?.Code,
+            Is.EqualTo(code));
 
-        var (outcome, _) = await (round with { Charged = _ => steps.Add("charged") }).RunAsync();
-
-        Assert.That(string.Join(", ", steps), Is.EqualTo(expected));
-        Assert.That(outcome.Refusal?.Number, Is.EqualTo(refusal));
-    }
+    [Test]
+    public void No_hospital_trains_before_the_patients_are_counted() =>
+        Assert.That(new TestRound(Plan with { Patients = 0 }, new Hanging()).Step.FindFault()?.Where,
+            Is.EqualTo("job.patients"));
 
     private static Task<(StepOutcome Outcome, DecodedSum Sum)> RunAsync(
-        JobPlan plan, ITrainer trainer, double[]? own = null, CancellationToken stop = default) =>
-        (TestRound.Of(plan, trainer) with { Own = own ?? [] }).RunAsync(stop);
+        TrainingJob plan, ITrainer trainer, CancellationToken stop = default) =>
+        new TestRound(plan, trainer).RunAsync(stop);
 
     private delegate TrainingResult Training(TrainingTask task, Span<byte> update);
 
     private class Trainer(Training train) : ITrainer
     {
-        public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, Usual));
 
         public virtual ValueTask<TrainingResult> TrainAsync(

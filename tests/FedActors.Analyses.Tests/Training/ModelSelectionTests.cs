@@ -1,10 +1,12 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Tests.Training;
 
 public class ModelSelectionTests
 {
-    private static readonly EvaluationPlan Plan = new(1, Metric.Auroc, ByHospitals: true, Keep: KeptModel.Best);
+    private static readonly EvaluationPlan Plan = new() { Metric = "auroc", Keep = KeptModel.Best };
 
     [TestCase("auroc", 2)]
     [TestCase("r-squared", 2)]
@@ -14,8 +16,7 @@ public class ModelSelectionTests
     [TestCase("partial-log-loss", 1)]
     public void The_earliest_best_model_wins_and_an_undefined_metric_is_ignored(string name, int round)
     {
-        var metric = Metric.BuiltIn.Single(one => one.Name == name);
-        var best = Select(Plan with { Metric = metric }, double.NaN, 0.5, 0.8, double.NaN, 0.8, 0.5);
+        var best = Select(Plan with { Metric = name }, double.NaN, 0.5, 0.8, double.NaN, 0.8, 0.5);
 
         Assert.That(best.Round, Is.EqualTo(round));
     }
@@ -41,7 +42,9 @@ public class ModelSelectionTests
     [Test]
     public void An_evaluation_without_some_patients_neither_wins_nor_uses_up_the_patience()
     {
-        var best = Select(Plan, 0.1, 0.5).After(2, 0.9, cases: 30, Plan).After(3, 0.2, cases: 30, Plan);
+        var best = Select(Plan, 0.1, 0.5)
+            .After(2, 0.9, cases: 30, Metric.Auroc, Plan.Keep)
+            .After(3, 0.2, cases: 30, Metric.Auroc, Plan.Keep);
 
         Assert.That((best.Round, best.Worse, best.Incomplete), Is.EqualTo((1, 0, 2)));
     }
@@ -49,11 +52,15 @@ public class ModelSelectionTests
     [Test]
     public void An_evaluation_with_more_patients_replaces_a_better_figure_of_fewer()
     {
-        var best = Select(Plan, 0.1, 0.9, 0.8).After(3, 0.6, cases: 50, Plan);
+        var best = Select(Plan, 0.1, 0.9, 0.8).After(3, 0.6, cases: 50, Metric.Auroc, Plan.Keep);
 
         Assert.That((best.Round, best.Worse, best.Incomplete), Is.EqualTo((3, 0, 2)));
     }
 
-    private static ModelSelection Select(EvaluationPlan plan, params double[] values) => values.Index().Aggregate(
-        ModelSelection.None, (best, next) => best.After(next.Index, next.Item, cases: 40, plan));
+    private static ModelSelection Select(EvaluationPlan plan, params double[] values)
+    {
+        var metric = Metric.BuiltIn.Single(one => one.Name == plan.Metric);
+        return values.Index().Aggregate(
+            ModelSelection.None, (best, next) => best.After(next.Index, next.Item, cases: 40, metric, plan.Keep));
+    }
 }

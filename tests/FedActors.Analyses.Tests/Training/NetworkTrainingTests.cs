@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using CsCheck;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -25,7 +26,6 @@ public sealed class NetworkTrainingTests
     private static readonly Algorithm[] Algorithms =
     [
         Algorithm.FedAvg, Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedYogi, Algorithm.FedAdagrad,
-        Algorithm.Median, Algorithm.Krum, Algorithm.NormBound, Algorithm.GeometricMedian,
     ];
 
     private delegate double Training(int hospital, float[] weights);
@@ -73,27 +73,6 @@ public sealed class NetworkTrainingTests
             return federation[Variance] is >= 0 and < 2e-12;
         });
 
-    [Test]
-    public async Task One_faulty_hospital_cannot_steer_the_statistics_of_a_robust_rule()
-    {
-        var federation = new Federation(Algorithm.Krum);
-
-        await federation.RunAsync((hospital, weights) => weights[Variance] = hospital == 0 ? -1e8f : 100 + hospital);
-
-        Assert.That(federation[Variance], Is.EqualTo(102));
-    }
-
-    [Test]
-    public async Task Statistics_among_the_local_layers_stay_at_the_hospital()
-    {
-        var federation = new Federation([20, 20, 20], localLayers: ["bn.running_mean"]);
-
-        await federation.RunAsync((_, weights) => weights[Mean] = weights[Variance] = 5000);
-
-        Assert.That((federation[Mean], federation[Variance]), Is.EqualTo((0, 5000)));
-        Assert.That(federation.Own, Is.All.EqualTo(new[] { 5000 }));
-    }
-
     [TestCase(3, 20, 32)]
     [TestCase(4, 1, 32)]
     [TestCase(7, 4000, 32)]
@@ -119,20 +98,9 @@ public sealed class NetworkTrainingTests
         {
             var federation = new Federation(patients, total: total, ringBits: 32);
             await federation.RunAsync((_, weights) => weights[Weight] = 1000);
-            var ring = RoundCode.SizeRing(federation.Plan, federation.Code, patients.Length);
+            var ring = federation.Code.ToRing(0);
             return federation[Weight] is > 0.2499 and <= 8 && !ring.Overflows(patients.Length);
         });
-
-    [Test]
-    public void An_aggregator_derives_the_same_code_from_the_session()
-    {
-        var federation = new Federation([20, 20, 20]);
-        var spec = RoundCode.PlanSession(federation.Plan, new RoundId("job", 1, 1), default, default, default,
-            [new("a"), new("b"), new("c")], default, federation.Code);
-
-        Assert.That(spec.Fault(), Is.Null);
-        Assert.That(RoundCode.Derive(spec), Is.EqualTo(federation.Code));
-    }
 
     [Test]
     public async Task Programs_that_name_far_fewer_patients_than_the_job_has_get_a_warning_about_rounding()
@@ -145,10 +113,9 @@ public sealed class NetworkTrainingTests
     }
 
     [Test]
-    public async Task Warnings_name_the_tensors_beyond_their_range(
-        [Values(Algorithm.FedAvg, Algorithm.Median)] Algorithm algorithm)
+    public async Task Warnings_name_the_tensors_beyond_their_range()
     {
-        var federation = new Federation(algorithm);
+        var federation = new Federation(Algorithm.FedAvg);
 
         await federation.RunAsync((hospital, weights) =>
         {
@@ -164,18 +131,14 @@ public sealed class NetworkTrainingTests
         Assert.That(federation[Variance], Is.EqualTo(1e9).Within(64));
     }
 
-    [TestCase(Algorithm.FedAvg, double.NaN, double.NaN, double.NaN)]
-    [TestCase(Algorithm.FedAvg, -2, 30_000, (10 * -2 + 30 * 30_000) / 40.0)]
-    [TestCase(Algorithm.FedAvg, 1, 1e300, double.PositiveInfinity)]
-    [TestCase(Algorithm.Median, double.NaN, double.NaN, double.NaN)]
-    [TestCase(Algorithm.Median, 100, 300, 200)]
-    [TestCase(Algorithm.Median, 1e300, 1e300, double.PositiveInfinity)]
-    public async Task The_loss_is_that_of_the_hospitals_that_sent_one(
-        Algorithm algorithm, double first, double last, double expected)
+    [TestCase(double.NaN, double.NaN, double.NaN)]
+    [TestCase(-2, 30_000, (10 * -2 + 30 * 30_000) / 40.0)]
+    [TestCase(1, 1e300, double.PositiveInfinity)]
+    public async Task The_loss_is_that_of_the_hospitals_that_sent_one(double first, double last, double expected)
     {
         double[] losses = [first, double.PositiveInfinity, last];
 
-        var sum = await new Federation([10, 20, 30], algorithm).RunAsync((hospital, _) => losses[hospital]);
+        var sum = await new Federation([10, 20, 30]).RunAsync((hospital, _) => losses[hospital]);
 
         Assert.That(sum.Loss, Is.EqualTo(expected));
         Assert.That(sum.Failed, Is.Zero);
@@ -185,22 +148,21 @@ public sealed class NetworkTrainingTests
     public async Task With_noise_statistics_change_no_byte_that_is_sent_and_keep_their_start_values()
     {
         var plan = WithNoise(PrivacyMode.Hospital);
-        var usual = TestRound.Of(plan, new Stepper(0, 20, (_, weights) => weights[Weight] = 0.25f));
-        var measured = TestRound.Of(plan, new Stepper(0, 20, (_, weights) =>
+        var usual = new TestRound(plan, new Stepper(0, 20, (_, weights) => weights[Weight] = 0.25f));
+        var measured = new TestRound(plan, new Stepper(0, 20, (_, weights) =>
         {
             weights[Weight] = 0.25f;
             return weights[Variance] = 15_000;
         }));
 
-        var (expected, sent) = (new byte[usual.Code.Bytes], new byte[usual.Code.Bytes]);
-        await usual.MakeUpdateAsync(expected, default);
-        await measured.MakeUpdateAsync(sent, default);
-        var next = NextGlobalModel.For(plan).Advance(measured.Model, measured.Code.Decode(sent, parties: 1)!);
+        var expected = (await usual.EncodeAsync()).Encoded;
+        var sent = (await measured.EncodeAsync()).Encoded;
+        var next = NextGlobalModel.For(plan).Advance(measured.Step.Weights, measured.Code.Decode(sent, parties: 1)!);
 
         Assert.That(sent, Is.EqualTo(expected));
         Assert.That(next.Parameters[Weight], Is.Not.Zero);
         Assert.That(next.Parameters[Variance], Is.Zero);
-        Assert.That(JobPrivacy.Warnings(plan, cohort: 5), Has.One.Contain("'bn.running_mean'"));
+        Assert.That(TrainingCheck.ListNoiseWarnings(plan, hospitals: 5), Has.One.Contain("'bn.running_mean'"));
     }
 
     [Test]
@@ -209,12 +171,12 @@ public sealed class NetworkTrainingTests
         var plan = WithNoise(PrivacyMode.PatientLocal);
         // With such long steps, the noise alone leaves the range.
         plan = plan with { Training = plan.Training with { LearningRate = 1e6 } };
-        var round = TestRound.Of(plan, new Stepper(0, 20, (_, _) => 0));
+        var round = new TestRound(plan, new Stepper(0, 20, (_, _) => 0));
 
         var (outcome, sum) = await round.RunAsync();
 
         Assert.That(outcome.TensorBeyond, Is.EqualTo("conv.weight"));
-        Assert.That(round.Code.Words, Is.EqualTo(plan.UpdateLength + FixedPointCode.HiddenCoordinates));
+        Assert.That(round.Code.Words, Is.EqualTo(plan.Model.Layout.Length + FixedPointCode.HiddenCoordinates));
         Assert.That(sum.Shortened, Is.Zero);
     }
 
@@ -248,19 +210,18 @@ public sealed class NetworkTrainingTests
     {
         var plan = new Federation([20, 20, 20], tensors: ["w 1", "norm/moving_variance:0 1", "ema.scale 1"]).Plan;
         var named = plan with { Model = plan.Model with { Statistics = ["ema.*", "EMA.*"] } };
-        var hospitals = "abc".ToDictionary(name => new HospitalId($"{name}"), _ => 20);
 
         Assert.That(plan.Model.Layout.Tensors.Select(one => one.IsStatistic), Is.EqualTo([false, true, false]));
         Assert.That(named.Model.Layout.Tensors.Select(one => one.IsStatistic), Is.EqualTo([false, false, true]));
-        Assert.That(PlanCheck.Faults(plan, hospitals, 3, "job.conf"), Is.Empty);
-        Assert.That(PlanCheck.Faults(named, hospitals, 3, "job.conf").Single().What, Does.Contain("'EMA.*'"));
+        Assert.That(ModelRules.FindFaults(plan), Is.Empty);
+        Assert.That(ModelRules.FindFaults(named).Single().What, Does.Contain("'EMA.*'"));
     }
 
-    private static JobPlan WithNoise(PrivacyMode mode) =>
-        new Federation([20, 20, 20]).Plan with
-        {
-            Privacy = new PrivacyPlan(mode) { NoiseMultiplier = 1 },
-        };
+    private static TrainingJob WithNoise(PrivacyMode mode)
+    {
+        var job = new Federation([20, 20, 20]).Plan;
+        return job with { Job = job.Job.With(new PrivacyPlan(mode) { NoiseMultiplier = 1 }) };
+    }
 
     /// <summary>Hospitals and hub without actors and masks.</summary>
     private sealed class Federation
@@ -274,33 +235,25 @@ public sealed class NetworkTrainingTests
 
         public Federation(
             int[] patients, Algorithm algorithm = Algorithm.FedAvg, long? total = null, int ringBits = 0,
-            float variance = 1, string[]? localLayers = null, string[]? tensors = null)
+            float variance = 1, string[]? tensors = null)
         {
             _patients = patients;
-            var plan = Plans.Small(patients: total ?? patients.Sum(), algorithm: algorithm, localLayers: localLayers);
-            Plan = plan with
-            {
-                Model = new ModelPlan(ModelKind.External, [])
-                {
-                    Element = ElementType.Float32,
-                    Tensors = [.. tensors ?? Tensors],
-                },
-                SecureAggregation = plan.SecureAggregation with { RingBits = ringBits },
-            };
+            Plan = Plans.Small(patients: total ?? patients.Sum(), algorithm: algorithm)
+                .ForProgram("network", [.. tensors ?? Tensors])
+                .WithModel(model => model with { Numbers = ElementType.Float32 })
+                .WithSums(sums => sums with { RingBits = ringBits })
+                .Bind();
             var start = new double[Plan.Model.Layout.Length];
             if (tensors is null)
                 start[Variance] = variance;
             Model = NextGlobalModel.For(Plan).Start(GlobalModel.Of(start, element: ElementType.Float32));
-            Own = [.. patients.Select(_ => new double[Plan.Training.OwnLength(Plan.Model.Layout)])];
         }
 
-        public JobPlan Plan { get; }
+        public TrainingJob Plan { get; }
 
         public GlobalModel Model { get; private set; }
 
-        public double[][] Own { get; }
-
-        public FixedPointCode Code => RoundCode.Choose(Plan, round: 1, _patients.Length, Plan.UpdateLength);
+        public FixedPointCode Code => TrainingCode.Choose(Plan, round: 1, _patients.Length);
 
         public double this[int index] => Model.Parameters[index];
 
@@ -308,27 +261,23 @@ public sealed class NetworkTrainingTests
 
         public async Task<DecodedSum> RunAsync(Training train)
         {
-            var single = RoundCode.ForSingleUpdates(Code);
-            using var robust = Plan.Training.Robust is { } rule ? new RobustCollection(rule, single, null) : null;
-            var sink = (IUpdateSink?)robust ?? new ModularSum(Code.RingBits, Code.Bytes) { Code = Code };
+            var step = new TrainingStep(Plan, round: 1, Model);
+            var total = new ModularSum(Code.RingBits, Code.Bytes);
             ImmutableArray<HospitalId> cohort = [.. _patients.Select((_, i) => new HospitalId($"h{i}"))];
-            var offer = new RoundProtocol.RoundOffered(new RoundId(Plan.Name, 1, 1), Plan, default, Model.Hash, cohort);
             foreach (var (i, hospital) in cohort.Index())
             {
-                var trainer = new Stepper(i, _patients[i], train);
-                var encoded = new byte[sink.UpdateBytes];
-                await new HospitalRound(hospital, trainer, offer, Model, Code, _patients[i], null, Own[i])
-                    .MakeUpdateAsync(encoded, default);
-                Assert.That(sink.Take(hospital, encoded), Is.Null);
+                var data = new TrainerData(new Stepper(i, _patients[i], train));
+                var encoded = new byte[Code.Bytes];
+                await step.AnswerAsync(new StepInput(hospital, data, Code, _patients[i]), encoded, default);
+                total.Add(encoded);
             }
-            var total = sink.Total.AsMemory();
-            var sum = (robust is null ? Code.Decode(total, cohort.Length) : single.Read(total, cohort.Length))!;
+            var sum = Code.Decode(total.Words.ToArray(), cohort.Length)!;
             Model = NextGlobalModel.For(Plan).Advance(Model, sum);
-            _records.Add(new RoundRecord(offer.Id, cohort, [], default, double.NaN, null, sum.TotalWeight, 0, 0,
-                TimeSpan.Zero, default)
+            _records.Add(new RoundRecord(new RoundId("job", 1, 1), cohort, [], default)
             {
+                TotalWeight = sum.TotalWeight,
                 Shortened = sum.Shortened,
-                TensorsBeyond = UpdateLayout.For(Plan).NameTensors(sum.TensorsBeyond),
+                TensorsBeyond = step.NameTensorsBeyond(sum),
             });
             return sum;
         }
@@ -339,7 +288,7 @@ public sealed class NetworkTrainingTests
     {
         public int Patients => patients;
 
-        public ValueTask<Readiness> PrepareAsync(JobPlan job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, patients));
 
         public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)

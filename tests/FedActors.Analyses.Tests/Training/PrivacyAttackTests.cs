@@ -1,7 +1,7 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Numerics;
@@ -30,7 +30,7 @@ public sealed class PrivacyAttackTests
     public void Without_privacy_a_patient_can_be_reconstructed_from_an_update()
     {
         var model = new LogisticRegression(Features);
-        var training = PrivatePlans.Of(Features, l2: 0, learningRate: 1, steps: 1).Training;
+        var training = PrivatePlans.Of(Features, l2: 0, learningRate: 1, steps: 1).Bind().Training;
         for (var trial = 0UL; trial < 40; trial++)
         {
             var patients = MadeUpPatients.Of(50, Features, seed: 100 + trial);
@@ -72,7 +72,7 @@ public sealed class PrivacyAttackTests
         const double Loose = 1;
         var model = new LogisticRegression(Wide);
         var noise = Calibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
-        var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients);
+        var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
         var grid = new NoisyGrid(
             Wide + 1, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
         var (clear, hidden) = (0.0, 0.0);
@@ -100,7 +100,7 @@ public sealed class PrivacyAttackTests
     {
         const int Known = 49;
         var (model, scratch) = (new LogisticRegression(Features), new TrainingScratch());
-        var plan = PrivatePlans.Of(Features, noise: noise, l2: 0, learningRate: 1, steps: 1);
+        var plan = PrivatePlans.Of(Features, noise: noise, l2: 0, learningRate: 1, steps: 1).Bind();
         var grid = new NoisyGrid(
             Features + 1, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
         var (parameters, update) = (new double[Features + 1], new double[Features + 1]);

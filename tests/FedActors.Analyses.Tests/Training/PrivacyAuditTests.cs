@@ -1,8 +1,8 @@
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Core.Tests.Privacy;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tests.Training;
@@ -90,7 +90,7 @@ public sealed class PrivacyAuditTests
 
     private static long[] Release(NoisyGrid grid, bool[] isIn, IRandomSource source, double forgetful)
     {
-        var plan = PrivatePlans.Of(1, clip: Clip, weightCap: 32_768);
+        var plan = PrivatePlans.Of(1, clip: Clip, weightCap: 32_768).Bind();
         double[] who =
             [.. Enumerable.Range(0, Canaries).Where(canary => isIn[canary]).Select(canary => (double)canary)];
         var released = new long[Canaries];

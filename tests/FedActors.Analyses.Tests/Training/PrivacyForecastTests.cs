@@ -6,33 +6,29 @@ namespace FedActors.Analyses.Tests.Training;
 public sealed class PrivacyForecastTests
 {
     private static readonly JobSize Size = new(Hospitals: 10, Patients: 1000, Parameters: 25);
-    private static readonly JobPlan Plan = new(
-        "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
-        new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0),
-        new CohortRules(8, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: 2, SamplingRate: 0.1),
-        new EvaluationPlan(1, Metric.Auroc));
+    private static readonly SmallJob Plan = Plans.Small(rounds: 20, features: 1, patients: 1000, minimum: 8)
+        .WithTraining(training => training with { LocalSteps = 1 })
+        .With(new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: 2, SamplingRate: 0.1));
+
+    private static readonly SmallJob Shared =
+        Plan.WithPrivacy(privacy => privacy with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 9 });
 
     [Test]
     public void Signal_and_noise_are_those_of_one_step_over_all_hospitals()
     {
         // 100 patients of clip 1 against ten noises of 2 in 25 coordinates each: 100 / (2 * 5 * sqrt(10)).
-        Assert.That(PrivacyForecast.Of(Plan, Size).SignalToNoise, Is.EqualTo(100 / (10 * Math.Sqrt(10))).Within(1e-12));
+        Assert.That(PrivacyForecast.Of(Plan.Open(), Size).SignalToNoise,
+            Is.EqualTo(100 / (10 * Math.Sqrt(10))).Within(1e-12));
 
-        var shared = Plan with
-        {
-            Privacy = Plan.Privacy with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 9 },
-        };
         // Eight shares make up the full noise, and the sum contains ten.
-        Assert.That(PrivacyForecast.Of(shared, Size).SignalToNoise,
+        Assert.That(PrivacyForecast.Of(Shared.Open(), Size).SignalToNoise,
             Is.EqualTo(100 / (10 * Math.Sqrt(10 / 8.0))).Within(1e-12));
     }
 
     [Test]
     public void A_round_with_too_few_hospitals_left_has_no_sum()
     {
-        var dropouts = PrivacyForecast.Of(Plan, Size).Dropouts;
+        var dropouts = PrivacyForecast.Of(Plan.Open(), Size).Dropouts;
         Assert.That(dropouts.Select(dropout => dropout.Hospitals), Is.EqualTo(new[] { 9, 8, 7 }));
         Assert.That(dropouts.Select(dropout => dropout.SignalToNoise is null),
             Is.EqualTo(new[] { false, false, true }));
@@ -41,12 +37,8 @@ public sealed class PrivacyForecastTests
     [Test]
     public void A_secure_sum_needs_its_quorum_even_if_the_job_allows_fewer_hospitals()
     {
-        var plan = Plan with
-        {
-            Cohort = Plan.Cohort with { Minimum = 3 },
-            SecureAggregation = Plan.SecureAggregation with { Enabled = true },
-        };
-        Assert.That(PrivacyForecast.Of(plan, Size with { Hospitals = 5 }).Dropouts
+        var plan = Plan.WithCohort(cohort => cohort with { Minimum = 3 });
+        Assert.That(PrivacyForecast.Of(plan.Open(), Size with { Hospitals = 5 }).Dropouts
             .Select(dropout => (dropout.Hospitals, dropout.SignalToNoise is null)),
             Is.EqualTo(new[] { (4, false), (4, false), (3, true) }));
     }
@@ -54,26 +46,17 @@ public sealed class PrivacyForecastTests
     [Test]
     public void The_forecast_says_how_much_more_noise_would_allow_more_dropouts()
     {
-        var shared = Plan with
-        {
-            Cohort = Plan.Cohort with { Minimum = 3 },
-            Privacy = Plan.Privacy with
-            {
-                Mode = PrivacyMode.PatientDistributed,
-                MinimumSurvivors = 9,
-                AssumedColluders = 1
-            },
-        };
+        var shared = Shared.WithCohort(cohort => cohort with { Minimum = 3 });
         // Eight honest shares now, seven among eight hospitals, six among seven.
-        Assert.That(PrivacyForecast.Of(shared, Size).Dropouts.Select(dropout => dropout.MoreNoise),
+        Assert.That(PrivacyForecast.Of(shared.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise),
             Is.EqualTo(new double?[] { null, Math.Sqrt(8 / 7.0), Math.Sqrt(8 / 6.0) }));
-        Assert.That(PrivacyForecast.Of(Plan, Size).Dropouts.Select(dropout => dropout.MoreNoise), Is.All.Null);
+        Assert.That(PrivacyForecast.Of(Plan.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise), Is.All.Null);
     }
 
     [Test]
     public void Epsilon_grows_to_the_enforced_value_and_the_shown_value_does_not_exceed_it()
     {
-        var forecast = PrivacyForecast.Of(Plan, null);
+        var forecast = PrivacyForecast.Of(Plan.Open(), null);
         Assert.That(forecast.Course.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));
         Assert.That(forecast.Course.Select(point => point.Epsilon), Is.Ordered);
         Assert.That(forecast.Course[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));

@@ -1,9 +1,9 @@
 using CsCheck;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Numerics;
 
@@ -19,7 +19,7 @@ public sealed class PrivateTrainingTests
             .Sample((units, features, bits, logClip, seed) =>
         {
             var clip = Math.Pow(10, logClip);
-            var plan = PrivatePlans.Of(features, clip: clip, noise: 50, weightCap: 64);
+            var plan = PrivatePlans.Of(features, clip: clip, noise: 50, weightCap: 64).Bind();
             var (model, grid) = (new LogisticRegression(features), new NoisyGrid(features + 1, clip, 50, 1, bits, 64));
             var patients = Joined(units, features, seed);
             var parameters = MadeUpPatients.Normals(new SplitMix64(seed + 1), features + 1);
@@ -31,7 +31,7 @@ public sealed class PrivateTrainingTests
     [Test]
     public void An_empty_hospital_releases_noise_and_nothing_else()
     {
-        var plan = PrivatePlans.Of(3, weightCap: 64);
+        var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
         var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
         var noise = new long[4];
         grid.Release(new double[4], 1, new SeededSource(Seed), noise);
@@ -42,7 +42,7 @@ public sealed class PrivateTrainingTests
     [Test]
     public void An_empty_sample_releases_only_noise()
     {
-        var plan = PrivatePlans.Of(3, rate: 1e-12, weightCap: 64);
+        var plan = PrivatePlans.Of(3, rate: 1e-12, weightCap: 64).Bind();
         var (model, grid, source) = (new LogisticRegression(3), Grid(plan, 3), new SeededSource(Seed));
         var (noise, released) = (new long[4], new long[4]);
         // Sampling comes before the noise, so consume the same number of random words from an identical source.
@@ -60,7 +60,7 @@ public sealed class PrivateTrainingTests
     [TestCase(0)]
     public void A_diverged_model_still_releases_a_bounded_sum(double weight)
     {
-        var plan = PrivatePlans.Of(3, weightCap: 64);
+        var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
         var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
         var noise = new long[4];
         grid.Release(new double[4], 1, new SeededSource(Seed), noise);
@@ -73,7 +73,7 @@ public sealed class PrivateTrainingTests
     public void The_step_divides_by_the_public_rate_and_number_and_never_by_how_many_were_drawn()
     {
         const double Rate = 0.4;
-        var plan = PrivatePlans.Of(4, rate: Rate, steps: 1, l2: 0, learningRate: 0.25);
+        var plan = PrivatePlans.Of(4, rate: Rate, steps: 1, l2: 0, learningRate: 0.25).Bind();
         var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);
         var (released, values) = (new long[5], new double[5]);
@@ -95,7 +95,7 @@ public sealed class PrivateTrainingTests
     [TestCase(1_000_000)]
     public void One_patient_moves_the_weighted_sum_by_at_most_the_clip_at_any_hospital_weight(int weight)
     {
-        var plan = PrivatePlans.Of(4, steps: 1, l2: 0, learningRate: 1, clip: 0.7);
+        var plan = PrivatePlans.Of(4, steps: 1, l2: 0, learningRate: 1, clip: 0.7).Bind();
         var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var furthest = Enumerable.Range(0, 30).Max(patient =>
             Math.Sqrt(Weighted(patients).Zip(Weighted(Without(patients, patient)), (a, b) => (a - b) * (a - b)).Sum()));
@@ -113,7 +113,7 @@ public sealed class PrivateTrainingTests
     public void Several_steps_are_several_releases_each_made_at_the_model_of_the_one_before(
         [Values(0, 1.5)] double pull)
     {
-        var plan = PrivatePlans.Of(4, steps: 3, l2: 2, patients: 500, learningRate: 0.25);
+        var plan = PrivatePlans.Of(4, steps: 3, l2: 2, patients: 500, learningRate: 0.25).Bind();
         if (pull > 0)
             plan = plan with
             {
@@ -150,7 +150,7 @@ public sealed class PrivateTrainingTests
         const int Features = 5;
         // The cap is only one clip for each coordinate, so that the test reaches it.
         var plan = PrivatePlans.Of(Features, clip: 0.7, rate: rate, steps: 4, l2: 2, patients: 500, learningRate: 0.25,
-            weightCap: 1);
+            weightCap: 1).Bind();
         var model = new MultilayerPerceptron(Features, [16, 3], Activation.Tanh, OutcomeKind.Binary);
         plan = plan with { Model = plan.Model with { Kind = ModelKind.Mlp, Hidden = [16, 3] } };
         var grid = new NoisyGrid(model.Layout.Length, 0.7, 1.2, 1, 20, plan.SecureAggregation.WeightCap);
@@ -176,7 +176,7 @@ public sealed class PrivateTrainingTests
     [Test]
     public void The_same_round_computed_twice_with_the_systems_generator_is_never_the_same_release()
     {
-        var plan = PrivatePlans.Of(4, rate: 0.5);
+        var plan = PrivatePlans.Of(4, rate: 0.5).Bind();
         var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var first = Update();
         Assert.That(Update(), Is.Not.EqualTo(first));
@@ -192,7 +192,7 @@ public sealed class PrivateTrainingTests
     [Test]
     public void Training_that_diverges_gives_an_update_of_zeros()
     {
-        var plan = PrivatePlans.Of(2, steps: 40, learningRate: 1e6, l2: 1e12, patients: 1);
+        var plan = PrivatePlans.Of(2, steps: 40, learningRate: 1e6, l2: 1e12, patients: 1).Bind();
         double[] update = [1, 1, 1];
         Releases.Local(
             plan, Grid(plan, 2), new LogisticRegression(2), new double[3], MadeUpPatients.Of(10, 2), 10,
@@ -203,23 +203,23 @@ public sealed class PrivateTrainingTests
     [Test]
     public void A_whole_hospitals_update_and_its_opposite_differ_by_at_most_the_clip()
     {
-        var plan = PrivatePlans.Of(2, clip: 0.5);
+        var plan = PrivatePlans.Of(2, clip: 0.5).Bind();
         var grid = new NoisyGrid(3, 0.5, 20, 1, 16, 1);
         var (noise, released) = (new long[3], new long[3]);
         grid.Release(new double[3], 1, new SeededSource(Seed), noise);
-        new PrivateTraining(plan, grid, new SeededSource(Seed)).ReleaseUpdate([30, 0, -40], released);
+        Releases.OnGrid(plan, grid, new SeededSource(Seed)).ReleaseUpdate([30, 0, -40], released);
         Assert.That(released.Zip(noise, (a, b) => (a - b) / 65536.0),
             Is.EqualTo((double[])[0.3, 0, -0.4]).Within(1e-4));
-        new PrivateTraining(plan, grid, new SeededSource(Seed)).ReleaseUpdate([1, double.NaN, 1], released);
+        Releases.OnGrid(plan, grid, new SeededSource(Seed)).ReleaseUpdate([1, double.NaN, 1], released);
         Assert.That(released, Is.EqualTo(noise), "an update with NaN counts as zero");
     }
 
-    private static NoisyGrid Grid(JobPlan plan, int features) =>
+    private static NoisyGrid Grid(TrainingJob plan, int features) =>
         new(features + 1, plan.Privacy.Clip, plan.Privacy.NoiseMultiplier!.Value, 1, 20,
             plan.SecureAggregation.WeightCap);
 
     private static long[] Released(
-        JobPlan plan, NoisyGrid grid, LogisticRegression model, double[] parameters, PatientTable patients)
+        TrainingJob plan, NoisyGrid grid, LogisticRegression model, double[] parameters, PatientTable patients)
     {
         var released = new long[model.Layout.Length];
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);

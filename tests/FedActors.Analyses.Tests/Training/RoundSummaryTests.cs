@@ -12,13 +12,14 @@ public sealed class RoundSummaryTests
     public void A_result_names_the_members_that_no_round_has_invited()
     {
         ImmutableArray<HospitalId> invited = [new("berlin"), new("milan"), new("paris")];
-        RoundRecord[] rounds =
-            [new(new RoundId("job", 1, 1), invited, [], default, 0.5, null, 24, 0, 0, TimeSpan.Zero, default)];
-        var result = RoundSummary.Begin(PrivatePlans.Of(features: 1), rounds);
+        RoundRecord[] rounds = [new(new RoundId("job", 1, 1), invited, [], default)];
+        var run = Plans.Small().Open();
+        var summary = new RoundSummary(run, run.Quorum, rounds);
+        var result = summary.Begin();
 
-        var warned = RoundSummary.WarnOfUninvited(result, rounds, invited.Add(new("rome")));
+        var warned = summary.WarnOfUninvited(result, invited.Add(new("rome")));
 
         Assert.That(warned.Warnings.Single().Text, Does.Contain("these hospitals: rome."));
-        Assert.That(RoundSummary.WarnOfUninvited(result, rounds, invited).Warnings, Is.Empty);
+        Assert.That(summary.WarnOfUninvited(result, invited).Warnings, Is.Empty);
     }
 }

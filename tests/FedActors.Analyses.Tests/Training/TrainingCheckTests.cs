@@ -1,6 +1,5 @@
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
-using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -76,15 +75,14 @@ public sealed class TrainingCheckTests
     public void A_job_whose_complete_rounds_count_too_few_patients_names_the_weight_cap(
         Algorithm algorithm, long counted, bool hasDropout, bool warns)
     {
-        var plan = PrivatePlans.Of(3) with { Patients = 26_000, Privacy = new PrivacyPlan(PrivacyMode.Off) };
-        plan = plan with
-        {
-            Training = plan.Training with { Algorithm = algorithm },
-            SecureAggregation = plan.SecureAggregation with { WeightCap = 4096 },
-        };
+        var plan = Plans.Small(patients: 26_000, algorithm: algorithm).Bind();
         var round = new RoundRecord(new RoundId("job", 1, 1), [],
             hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
-            default, 0.69, null, counted, 0, 0, TimeSpan.Zero, default);
+            default)
+        {
+            Loss = 0.69,
+            TotalWeight = counted,
+        };
         Assert.That(TrainingCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number,
             Is.EqualTo(warns ? TrainingFaults.WeightCapped : null));
     }
@@ -92,7 +90,7 @@ public sealed class TrainingCheckTests
     [Test]
     public void A_program_whose_loss_rises_gets_no_advice_about_the_learning_rate_of_the_job()
     {
-        var plan = Plans.Small() with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["bias 1"] } };
+        var plan = Plans.Small().ForProgram("chest", "bias 1").Bind();
 
         var fault = TrainingCheck.ListWarnings(plan, Rounds([1, 2, 3, 4])).Single();
 
@@ -100,13 +98,14 @@ public sealed class TrainingCheckTests
     }
 
     private static Fault? Of(RoundRecord[] rounds) =>
-        TrainingCheck.ListWarnings(Plans.Small(), rounds).SingleOrDefault();
+        TrainingCheck.ListWarnings(Plans.Small().Bind(), rounds).SingleOrDefault();
 
     private static RoundRecord[] Rounds(double[] losses, int shortened = 0) =>
     [
-        .. losses.Select(loss => new RoundRecord(
-            new RoundId("job", 1, 1), [new HospitalId("a")], [], default, loss, null, 60, 0, 0, TimeSpan.Zero, default)
+        .. losses.Select(loss => new RoundRecord(new RoundId("job", 1, 1), [new HospitalId("a")], [], default)
         {
+            Loss = loss,
+            TotalWeight = 60,
             Shortened = shortened,
             TensorsBeyond = shortened > 0 ? ["bias"] : [],
         }),

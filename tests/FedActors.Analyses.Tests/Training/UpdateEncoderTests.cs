@@ -1,4 +1,6 @@
 using CsCheck;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Training;
 using FedActors.Core.VectorCodes;
 
@@ -37,7 +39,7 @@ public sealed class UpdateEncoderTests
 
     private static byte[] Encode(FixedPointCode code, double[] update, long weight)
     {
-        var layout = new UpdateLayout(ModelLayout.Of([$"weights {update.Length}"], OutcomeKind.Binary, 1), []);
+        var layout = ModelLayout.Of([$"weights {update.Length}"], OutcomeKind.Binary, 1);
         var encoded = new byte[code.Bytes];
         var numbers = GlobalModel.Of(update).ToBytes().ToArray();
         new UpdateEncoder(layout, code, GlobalModel.Of(new double[update.Length]))

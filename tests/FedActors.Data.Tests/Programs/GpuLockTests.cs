@@ -1,4 +1,4 @@
-using FedActors.Data.Programs;
+using FedActors.Data.Processes;
 
 namespace FedActors.Data.Tests.Programs;
 

@@ -1,9 +1,9 @@
 using System.IO.Compression;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Data.Drafting;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
@@ -197,7 +197,7 @@ public sealed class PatientFolderTests
     }
 
     private static ModelPlan ScriptFor(string target) =>
-        new Preparation([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }).In(Script);
+        Script.With(new Preparation([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }));
 
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 

@@ -1,8 +1,7 @@
 using System.Runtime.InteropServices;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
-using FedActors.Core.Settings;
+using FedActors.Analyses.Trainers;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
@@ -25,11 +24,10 @@ public sealed class ProgramIsolationTests : IDisposable
         return len((task.folder / "tasks").read_text())
         """;
 
-    private static readonly JobPlan Job = new(
-        "job", 1, 5, new ModelPlan(ModelKind.External, []) { Trainer = "probe", Tensors = ["weight 1"] },
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
+    private static readonly SmallJob Probe = Plans.Small(patients: 5, name: "job").ForProgram("probe", "weight 1")
+        .WithTarget(new TargetSettings());
+
+    private static readonly TrainingJob Job = Probe.Bind();
 
     private readonly PatientFiles _disk = new();
     private int _round;
@@ -53,9 +51,10 @@ public sealed class ProgramIsolationTests : IDisposable
             return int(os.environ["OMP_NUM_THREADS"])
             """);
         await using var trainer = Open(program with { Environment = program.Environment.Add("OMP_NUM_THREADS", "3") });
-        var model = Job.Model with { Settings = ["epochs=2", "flip=on", "gain=1.0", "loss=dice", "rate=5e-3"] };
+        var job = Probe.WithModel(
+            model => model with { Settings = ["epochs=2", "flip=on", "gain=1.0", "loss=dice", "rate=5e-3"] });
 
-        Assert.That(await RunAsync(trainer, Job with { Model = model }, stop), Is.EqualTo(3));
+        Assert.That(await RunAsync(trainer, job.Bind(), stop), Is.EqualTo(3));
     }
 
     [Test]
@@ -90,7 +89,8 @@ public sealed class ProgramIsolationTests : IDisposable
             """));
 
         Assert.That(await RunAsync(trainer, Job, stop), Is.Zero);
-        Assert.That(await RunAsync(trainer, Job with { Seed = 2 }, stop), Is.Zero, "a job of the same name");
+        var other = Probe with { Terms = Probe.Terms with { Seed = 2 } };
+        Assert.That(await RunAsync(trainer, other.Bind(), stop), Is.Zero, "a job of the same name");
         Assert.That(await RunAsync(trainer, Job, stop), Is.EqualTo(2), "the first job's folder, and runs in it");
     }
 
@@ -170,7 +170,8 @@ public sealed class ProgramIsolationTests : IDisposable
         Assert.That((await trainer.PrepareAsync(Naming(wanted), stop)).Fault?.Code, Is.EqualTo("FA-4051"));
     }
 
-    private static JobPlan Naming(Digest version) => Job with { Model = Job.Model with { Program = $"{version}" } };
+    private static TrainingJob Naming(Digest version) =>
+        Probe.WithModel(model => model with { Sha256 = $"{version}" }).Bind();
 
     private TrainerProgram Write(string body)
     {
@@ -203,7 +204,7 @@ public sealed class ProgramIsolationTests : IDisposable
         return new ProgramTrainer(program, patients, Folder, _ => { }, clock);
     }
 
-    private async Task<double> RunAsync(ProgramTrainer trainer, JobPlan job, CancellationToken stop)
+    private async Task<double> RunAsync(ProgramTrainer trainer, TrainingJob job, CancellationToken stop)
     {
         Assert.That((await trainer.PrepareAsync(job, stop)).Fault, Is.Null);
         var update = new byte[sizeof(double)];

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using FedActors.Data.Programs;
+using FedActors.Data.Processes;
 
 namespace FedActors.Data.Tests.Programs;
 

@@ -6,11 +6,13 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Time.Testing;
@@ -26,11 +28,11 @@ public sealed class ProgramTrainerTests
 {
     private const string Python = Needs.Python;
 
-    private static readonly JobPlan Plan = new(
-        "job", 1, 5, new ModelPlan(ModelKind.LogisticRegression, ["a", "b", "c"]),
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto));
+    private static readonly SmallJob Small = Plans.Small(features: 3, patients: 5, name: "job");
+
+    // The program gets the tensors of a logistic regression, and no target.
+    private static readonly TrainingJob Plan =
+        Small.Bind() with { Model = new ModelPlan(ModelKind.LogisticRegression, ["a", "b", "c"]) };
 
     private readonly PatientFiles _disk = new();
     private readonly List<string> _log = [];
@@ -99,7 +101,7 @@ public sealed class ProgramTrainerTests
     public async Task A_finished_task_counts_only_for_its_own_plan(CancellationToken stop)
     {
         await using var trainer = await TrainerOf("trains");
-        async Task<string[]> ResultsOf(JobPlan plan)
+        async Task<string[]> ResultsOf(TrainingJob plan)
         {
             await trainer.PrepareAsync(plan, stop);
             await trainer.TrainAsync(new TrainingTask(plan, 1, BytesOf(1, 2, 3, 4), 7), new byte[4 * sizeof(double)], stop);
@@ -109,8 +111,8 @@ public sealed class ProgramTrainerTests
         var first = await ResultsOf(Plan);
 
         Assert.That(await ResultsOf(Plan), Is.EquivalentTo(first));
-        Assert.That(await ResultsOf(Plan with { Training = Plan.Training with { LearningRate = 1e-12 } }),
-            Is.Not.SubsetOf(first));
+        var other = Small.WithTraining(training => training with { LearningRate = 1e-12 }).Bind();
+        Assert.That(await ResultsOf(Plan with { Job = other.Job }), Is.Not.SubsetOf(first));
         Assert.That(await ResultsOf(Plan), Has.None.AnyOf(first), "the first task may have read the other job's patients");
     }
 
@@ -120,7 +122,7 @@ public sealed class ProgramTrainerTests
         await using var trainer = Trainer([Python, "trainer.py", "predicts"]);
         var preparation = new Preparation([], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
         var script = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3", "bias 1"] };
-        var job = Plan with { Model = preparation.In(script) };
+        var job = Plan with { Model = script.With(preparation) };
         await trainer.PrepareAsync(job, stop);
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
         await trainer.TrainAsync(new TrainingTask(job, 1, model, 7), update, stop);
@@ -189,16 +191,16 @@ public sealed class ProgramTrainerTests
     [TestCase("returns other shapes", "FA-4054")]
     [TestCase("returns infinite weights", "FA-4054")]
     public async Task A_faulty_program_gets_a_second_chance_and_then_fails(
-        string manner, FaultNumber number, CancellationToken stop)
+        string manner, string code, CancellationToken stop)
     {
         await using var trainer = await TrainerOf(manner, program => program with
         {
             Patience = manner == "hangs" ? TimeSpan.FromSeconds(1) : program.Patience,
         });
         var fault = Assert.ThrowsAsync<FaultException>(() => TrainAsync(trainer, 1, stop))!.Faults[0];
-        Assert.That(fault.Number, Is.EqualTo(number), fault.ToString());
+        Assert.That(fault.Number.Code(), Is.EqualTo(code), fault.ToString());
         Assert.That(Starts(), Is.EqualTo(2));
-        Assert.That(_log, Has.Exactly(2).Contains(number.Code()), "the hospital's log gives the reason");
+        Assert.That(_log, Has.Exactly(2).Contains(code), "the hospital's log gives the reason");
     }
 
     [TestCase("trainer.py", Description = "the script itself")]
@@ -333,7 +335,7 @@ public sealed class ProgramTrainerTests
     [Test]
     public async Task A_hospital_without_the_jobs_trainer_names_it([Values] bool hasOthers)
     {
-        var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Trainer = "unknown" } };
+        var job = Small.ForProgram("unknown", "weight 4");
         var fault = await PrepareAtNodeAsync(job, hasOthers ? [ProgramOf([Python, "trainer.py"])] : []);
         Assert.That(fault!.What, Does.Contain("has no trainer 'unknown'"));
     }
@@ -349,7 +351,7 @@ public sealed class ProgramTrainerTests
         var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] } };
 
         var withNoise = await trainer.PrepareAsync(
-            job with { Privacy = new PrivacyPlan(PrivacyMode.Hospital, Epsilon: 4) }, default);
+            job with { Job = job.Job.With(new PrivacyPlan(PrivacyMode.Hospital, Epsilon: 4)) }, default);
 
         Assert.That((withNoise.Fault, withNoise.Patients), Is.EqualTo(((Fault?)null, 1)));
         Assert.That(_log, Has.Some.StartsWith("1 of the 2 files"));
@@ -384,13 +386,13 @@ public sealed class ProgramTrainerTests
         Assert.That((await trainer.PredictAsync(BytesOf(1, 2, 3, 1), stop)).Answers.Length, Is.Zero);
     }
 
-    private async Task<Fault?> PrepareAtNodeAsync(JobPlan job, ImmutableArray<TrainerProgram> programs)
+    private async Task<Fault?> PrepareAtNodeAsync(SmallJob job, ImmutableArray<TrainerProgram> programs)
     {
         var none = MadeUpColumns.RecordsOf(1, new Column("age", [50]));
         await using var node =
             new HospitalTrainers(new HospitalPrograms(programs, _disk.Folder, _log.Add), TimeProvider.System);
-        await using var trainer = node.Open(job, new TabularTrainer(none, none), Patients);
-        return (await trainer.PrepareAsync(job, default)).Fault;
+        await using var trainer = node.Open(job.Open(), new TabularTrainer(none, none), _ => Patients());
+        return (await trainer.PrepareAsync(job.Bind(), default)).Fault;
     }
 
     private async Task<ProgramTrainer> TrainerOf(string manner, Func<TrainerProgram, TrainerProgram>? change = null)

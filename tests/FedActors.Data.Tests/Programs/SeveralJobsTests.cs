@@ -1,9 +1,12 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Training;
+using FedActors.Analyses;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
@@ -21,8 +24,8 @@ public sealed class SeveralJobsTests
     private const int EndlessRound = 9;
 
     private static readonly DataDictionary Dictionary = new(new DeclaredColumn("age", ColumnType.Number));
-    private static readonly JobPlan Small = Plan("small");
-    private static readonly JobPlan Large = Plan("large");
+    private static readonly TrainingJob Small = Plan("small");
+    private static readonly TrainingJob Large = Plan("large");
 
     private readonly PatientFiles _disk = new();
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
@@ -81,7 +84,7 @@ public sealed class SeveralJobsTests
         Assert.That(FindCopies(), Is.Empty);
 
         // This program ends when its line closes. So a shell starts it again.
-        async Task<double> TrainInMeetingAsync(IJobData data, JobPlan job, int round)
+        async Task<double> TrainInMeetingAsync(JobPatients data, TrainingJob job, int round)
         {
             var loop = $"while true; do {Needs.Python} trainer.py 'counts patients' > /dev/null 2>&1; done";
             var start = new ProcessStartInfo("sh", ["-c", loop])
@@ -219,26 +222,27 @@ public sealed class SeveralJobsTests
 
     private SnapshotStore Snapshots => new(new(Path.Combine(_disk.Folder, "snapshots"), _ => { }));
 
-    private static JobPlan Plan(string dataset) => new(
-        dataset, 1, 5, new ModelPlan(ModelKind.External, []) { Trainer = "chest", Tensors = ["weight 4"] },
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 64, 8, WeightCap: 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off, Epsilon: 4), new EvaluationPlan(1, Metric.Auto))
+    private static TrainingJob Plan(string dataset)
     {
-        Dataset = dataset,
-        Dictionary = Dictionary.Entries,
-    };
+        var job = Plans.Small(patients: 5, name: dataset).ForProgram("chest", "weight 4").WithTarget(new TargetSettings());
+        return (job with { Settings = job.Settings with { Dataset = dataset, Dictionary = Dictionary.Entries } }).Bind();
+    }
 
-    private async Task<IJobData> OpenAsync(HospitalDatasets node, JobPlan job, CancellationToken stop)
+    private async Task<JobPatients> OpenAsync(HospitalDatasets node, TrainingJob job, CancellationToken stop)
     {
-        var rows = _disk.Query($"SELECT range AS age FROM range({(job.Dataset == "small" ? 20 : 50)})");
-        var data = await node.OpenAsync(job, PaperStudy.StoreSnapshot(Snapshots, rows, Dictionary), stop);
+        var rows = _disk.Query($"SELECT range AS age FROM range({(job.Job.Settings.Dataset == "small" ? 20 : 50)})");
+        var study = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
+        using var draft = Snapshots.Write(Snapshot.Take(study, DatasetRows.Read(rows, Dictionary), new byte[32]));
+        draft.Publish();
+
+        var run = AnalysisRun.Open(job.Job.Compile(), AnalysisCatalog.BuiltIn.Create);
+        var data = (JobPatients)await node.OpenAsync(run, draft.Hash, stop);
         Assert.That((await data.Trainer.PrepareAsync(job, stop)).Fault, Is.Null);
         return data;
     }
 
     private static async Task<double> TrainAsync(
-        IJobData data, JobPlan job, int round, CancellationToken stop, IProgress<StepProgress>? progress = null)
+        JobPatients data, TrainingJob job, int round, CancellationToken stop, IProgress<StepProgress>? progress = null)
     {
         var update = new byte[4 * sizeof(double)];
         var task = new TrainingTask(job, round, new byte[update.Length], 7) { Progress = progress };
@@ -246,7 +250,7 @@ public sealed class SeveralJobsTests
         return MemoryMarshal.Read<double>(update);
     }
 
-    private static async Task<Task> BeginEndlessRoundAsync(IJobData data, JobPlan job, CancellationToken stop)
+    private static async Task<Task> BeginEndlessRoundAsync(JobPatients data, TrainingJob job, CancellationToken stop)
     {
         var begun = new TaskCompletionSource();
         var progress = new Progress<StepProgress>(_ => begun.TrySetResult());
@@ -259,12 +263,13 @@ public sealed class SeveralJobsTests
     private static NUnit.Framework.Constraints.RangeConstraint HasRows(double patients) =>
         Is.InRange(patients, patients + 1);
 
-    private string FindFolder(JobPlan job) => Path.Combine(_disk.Folder, "trainers", "chest", WorkFolder.Name(job));
+    private string FindFolder(TrainingJob job) =>
+        Path.Combine(_disk.Folder, "trainers", "chest", WorkFolder.Name(job.Hash));
 
     private string[] FindCopies() => Directory.GetFiles(_disk.Folder, "patients.csv", SearchOption.AllDirectories);
 
-    private bool IsRunning(JobPlan job) => ProgramProcess.Find(FindFolder(job)) is not null;
+    private bool IsRunning(TrainingJob job) => ProgramProcess.Find(FindFolder(job)) is not null;
 
-    private int CountStarts(JobPlan job) =>
+    private int CountStarts(TrainingJob job) =>
         File.ReadLines(Path.Combine(FindFolder(job), ProgramProcess.LogFile)).Count(line => line == "started");
 }

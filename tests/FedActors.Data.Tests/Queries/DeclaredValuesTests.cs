@@ -1,6 +1,5 @@
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;

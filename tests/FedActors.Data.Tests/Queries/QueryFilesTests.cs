@@ -900,7 +900,7 @@ public sealed class QueryFilesTests
     {
         using var database = new DuckDBConnection("DataSource=:memory:");
         database.Open();
-        Sql.Run(database, $"COPY ({query}) TO {Sql.Text(Path.Combine(_files.Query("").Folders[0], name))}");
+        SqlStatements.Run(database, $"COPY ({query}) TO {Sql.Text(Path.Combine(_files.Query("").Folders[0], name))}");
     }
 
     [Test]

@@ -1,5 +1,6 @@
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
@@ -212,7 +213,7 @@ public sealed class QueryRulesTests
             "patient,x\nodd,M\n" + string.Concat(Enumerable.Range(0, 40).Select(row => $"p{row},F\n")));
         using var database = new DuckDB.NET.Data.DuckDBConnection("DataSource=:memory:");
         database.Open();
-        Sql.Run(database, $"COPY (FROM read_csv({Sql.Text(Path.Combine(files.Folder, "parquet.dat"))})) "
+        SqlStatements.Run(database, $"COPY (FROM read_csv({Sql.Text(Path.Combine(files.Folder, "parquet.dat"))})) "
             + $"TO {Sql.Text(Path.Combine(files.Folder, "from-csv.parquet"))}");
 
         Assert.That(() => PatientFiles.Read(files.Query(query) with { KeepsPatientsApart = true }),
@@ -242,13 +243,13 @@ public sealed class QueryRulesTests
         var preparation = trap == "an unlisted value"
             ? new Preparation([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
             : new Preparation([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
-        var job = PrivatePlans.Of(2);
-        job = job with { Model = preparation.In(job.Model) };
+        var job = PrivatePlans.Of(2).Bind();
+        job = job with { Model = job.Model.With(preparation) };
         async Task<Fault?> AnswerWith(double age)
         {
             var records = new Records(
                 new Table([new Column("age", [50, age]), new Column("stage", [1, 2]), new Column("y", [0, 1])], 2), [0, 1], [0, 1]);
-            return (await new Analyses.Training.TabularTrainer(records, records).PrepareAsync(job, default)).Fault;
+            return (await new TabularTrainer(records, records).PrepareAsync(job, default)).Fault;
         }
 
         Assert.That(await AnswerWith(97), Is.EqualTo(await AnswerWith(60)));

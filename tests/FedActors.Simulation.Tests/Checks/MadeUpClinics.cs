@@ -1,5 +1,4 @@
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 
@@ -63,7 +62,7 @@ internal sealed class MadeUpClinics
             ? new Column("stage", Array.ConvertAll(column.Value, level => (int)level), ["I", "II", "III"])
             : new Column(column.Key, column.Value));
         var text = $"job {{\nname = clinics\ndictionary {{\n{Dictionary}\n}}\n{keys}\n}}";
-        var job = DeclaredInputs.Bind(JobFile.Of(text, "job.conf", []).ReadOrThrow(), "job.conf");
+        var job = JobFile.Of(text, "job.conf", []).Compile();
         Dealt = new DealtPatients(job, new Table([.. columns], Patients));
         return Dealt.RunAsync(FindClinic);
     }

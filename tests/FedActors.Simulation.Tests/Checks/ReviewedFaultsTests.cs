@@ -1,5 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 using FedActors.Simulation.Tests.Papers;
 
 namespace FedActors.Simulation.Tests.Checks;

@@ -1,7 +1,7 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests.Papers;

@@ -1,4 +1,6 @@
 using FedActors.Core.Results;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -19,9 +21,7 @@ internal static class Paper
         {
             await File.WriteAllTextAsync(file, job);
             var options = new SimulationOptions(file, data, null, [], Fresh: false);
-            return job.Contains("analysis = describe", StringComparison.Ordinal)
-                ? SimulatedJob.Describe(options, default).Result
-                : (await SimulatedAnalysis.RunAsync(options, default)).Result;
+            return (await SimulatedAnalysis.RunAsync(options, default)).Result;
         }
         finally
         {

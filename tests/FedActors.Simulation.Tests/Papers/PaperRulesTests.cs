@@ -1,5 +1,5 @@
 using System.Xml.Linq;
-using FedActors.Core.Faults;
+using FedActors.Analyses.Scoring;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Papers;

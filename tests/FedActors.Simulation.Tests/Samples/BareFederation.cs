@@ -1,8 +1,12 @@
 using System.Numerics.Tensors;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Simulation.Comparisons;
 
 namespace FedActors.Simulation.Tests.Samples;
 
@@ -14,14 +18,14 @@ internal static class BareFederation
 
     /// <summary>The parameters of the federation's exact fit.</summary>
     /// <param name="job">Null for a logistic regression.</param>
-    public static double[] FitExactly(FederatedData data, JobPlan? job = null)
+    public static double[] FitExactly(FederatedData data, TrainingJob? job = null)
     {
         job ??= Job(data);
         job = job with { Training = job.Training with { Algorithm = Algorithm.Newton, Rounds = 12 } };
         var hospitals = data.Hospitals.Select(one =>
             new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
-        var fit = new TrainedRegression(job, _ => job);
-        var (state, _) = DirectFederation.RunAsync(job, fit, [.. hospitals]).GetAwaiter().GetResult();
+        var run = Plans.Small().Open(_ => new TrainedRegression(job, _ => job));
+        var (state, _) = DirectFederation.RunAsync(run, [.. hospitals]).GetAwaiter().GetResult();
         return [.. state.Weights.Parameters];
     }
 
@@ -34,22 +38,21 @@ internal static class BareFederation
     {
         var model = other ?? new LogisticRegression(data.Test.Features);
         long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
-        var planned = AggregationStrategies.Create(plan, patients);
+        var planned = AggregationStrategies.Create(plan);
         server ??= _ => planned;
         var parameters = new double[model.Layout.Length];
         model.Layout.Start(seed).CopyTo(parameters);
         parameters = start ?? parameters;
         var state = server(1).FirstState(parameters.Length);
-        var own = data.Hospitals.ToDictionary(
-            hospital => hospital.Hospital, _ => LocalRound.FirstOwn(plan, model, parameters));
-        var update = new double[plan.UpdateLength(model.Layout)];
+        var update = new double[model.Layout.Length];
+        var scratch = new TrainingScratch();
         for (var round = 1; round <= plan.Rounds; round++)
         {
             var mean = new double[update.Length];
             foreach (var hospital in data.Hospitals)
             {
-                var outcome = LocalRound.Train(plan, patients, model, parameters, state, own[hospital.Hospital],
-                    hospital.Train, RoundSeed.Of(seed, hospital.Hospital, round), update);
+                var outcome = LocalTraining.Run(plan, patients, model, parameters, hospital.Train,
+                    RoundSeed.Of(seed, hospital.Hospital, round), update, scratch);
                 // A constraint would take longer than a small round.
                 if (outcome.HasFailed)
                     Assert.Fail($"The training of {hospital.Hospital} failed in round {round}.");
@@ -81,10 +84,14 @@ internal static class BareFederation
     }
 
     /// <summary>A job on these patients; the baselines read its model and its l2.</summary>
-    public static JobPlan Job(FederatedData data) => Plans.Small() with
+    public static TrainingJob Job(FederatedData data, long seed = 7)
     {
-        Patients = data.Hospitals.Sum(hospital => hospital.Train.Rows),
-        Model = new ModelPlan(ModelKind.LogisticRegression, data.Test.FeatureNames),
-        Training = FedAvg(1),
-    };
+        var small = Plans.Small();
+        return (small with { Terms = small.Terms with { Seed = seed } }).Bind() with
+        {
+            Patients = data.Hospitals.Sum(hospital => hospital.Train.Rows),
+            Model = new ModelPlan(ModelKind.LogisticRegression, data.Test.FeatureNames),
+            Training = FedAvg(1),
+        };
+    }
 }

@@ -1,9 +1,11 @@
 using System.Globalization;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Simulation.Comparisons;
 
 namespace FedActors.Simulation.Tests.Samples;
 
@@ -70,7 +72,7 @@ public class BreastSurvivalTests
         Assert.That(data.Hospitals.Sum(hospital => hospital.Train.Positives), Is.EqualTo(119));
     }
 
-    private static JobPlan Job(FederatedData data, double l2)
+    private static TrainingJob Job(FederatedData data, double l2)
     {
         var job = BareFederation.Job(data);
         return job with

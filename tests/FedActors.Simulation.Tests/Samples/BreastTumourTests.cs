@@ -1,5 +1,6 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Simulation.Comparisons;
 
 namespace FedActors.Simulation.Tests.Samples;
 

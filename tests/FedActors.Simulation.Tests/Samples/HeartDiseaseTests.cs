@@ -1,5 +1,8 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
+using FedActors.Simulation.Comparisons;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;
 
@@ -106,7 +109,6 @@ public class HeartDiseaseTests
     /// </summary>
     [TestCase("FedAvg100", Algorithm.FedAvg, 0.001, 1)]
     [TestCase("FedProx100", Algorithm.FedProx, 0.001, 1)]
-    [TestCase("Scaffold100", Algorithm.Scaffold, 0.001, 1)]
     [TestCase("FedAdam100", Algorithm.FedAdam, 0.01, 0.01)]
     [TestCase("FedYogi100", Algorithm.FedYogi, 0.003162, 0.01)]
     [TestCase("FedAdagrad100", Algorithm.FedAdagrad, 0.003162, 0.316228)]
@@ -115,7 +117,11 @@ public class HeartDiseaseTests
     {
         var plan = new TrainingPlan(algorithm, Rounds: 15, LocalSteps: 100, rate, BatchSize: 4, L2: 0)
         {
-            Server = new ServerPlan(serverRate, Momentum: 0, Beta1: 0.9, Beta2: 0.999, Tau: 1e-8),
+            ServerLearningRate = serverRate,
+            Momentum = 0,
+            Beta1 = 0.9,
+            Beta2 = 0.999,
+            Tau = 1e-8,
             ProximalMu = 0.01,
         };
         // The published FedAdagrad has momentum; a job's has none, as in the paper.

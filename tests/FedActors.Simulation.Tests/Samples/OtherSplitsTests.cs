@@ -1,6 +1,7 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
 using FedActors.Protocol.Numerics;
+using FedActors.Simulation.Comparisons;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,8 +1,9 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Simulation.Comparisons;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Simulation.Tests.Samples;
@@ -122,22 +123,21 @@ public class PerceptronTests
 
     private static double LogOdds(double probability) => Math.Log(probability / (1 - probability));
 
-    private static double Federated(FederatedData data, JobPlan job)
+    private static double Federated(FederatedData data, TrainingJob job)
     {
         var model = ModelCatalog.Create(job.Model);
-        var fit = BareFederation.Rounds(data, job.Training, model, job.Seed).Last();
+        var fit = BareFederation.Rounds(data, job.Training, model, job.Job.Terms.Seed).Last();
         return ModelEvaluation.Of(model.Predict(fit, data.Test)).Of(Metric.Auroc);
     }
 
-    private static (FederatedData Data, JobPlan Job) Stroke(long seed)
+    private static (FederatedData Data, TrainingJob Job) Stroke(long seed)
     {
         var data = SampleData.StrokeNetworks();
         return (data, Job(data, seed));
     }
 
-    private static JobPlan Job(FederatedData data, long seed) => BareFederation.Job(data) with
+    private static TrainingJob Job(FederatedData data, long seed) => BareFederation.Job(data, seed) with
     {
-        Seed = seed,
         Model = new ModelPlan(ModelKind.Mlp, data.Test.FeatureNames) { Hidden = [16] },
         Training = BareFederation.FedAvg(200),
     };

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Simulation.Tests.Samples;
@@ -71,15 +71,14 @@ public sealed class PrivateUtilityTests
 
     private static double Train(FederatedData data, string settings, double epsilon, ulong seed)
     {
-        var faults = new List<Fault>();
-        var plan = JobFile.Of($$"""
+        var file = JobFile.Of($$"""
             job {
               name = private, target = ill, cohort.minimum = 4
               {{settings}}
               privacy.epsilon = {{epsilon}}
             }
-            """, "job.conf", []).Read(faults);
-        Assert.That(faults, Is.Empty);
+            """, "job.conf", []);
+        var plan = (TrainingJob)file.CheckWithoutTable()!.Model!;
         plan = plan with
         {
             Patients = data.Hospitals.Sum(hospital => (long)hospital.Train.Rows),
@@ -88,7 +87,8 @@ public sealed class PrivateUtilityTests
         var model = ModelCatalog.Create(plan.Model);
         var hospitals = data.Hospitals.Length;
         var random = new Seeded(seed);
-        var (strategy, grid) = (AggregationStrategies.Create(plan, model.Layout), JobPrivacy.GridOf(plan, hospitals));
+        var strategy = AggregationStrategies.Create(plan);
+        var grid = plan.Noise!.ChooseGrid(hospitals);
         var parameters = new double[model.Layout.Length];
         for (var round = 0; round < plan.Training.Rounds; round++)
         {

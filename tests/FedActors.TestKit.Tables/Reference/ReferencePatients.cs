@@ -54,6 +54,6 @@ public static class ReferencePatients
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
     private static string[][] Read(string name) =>
-        [.. File.ReadLines(Path.Combine(Checkout.Root, "tests", "FedActors.TestKit", "Reference", name))
+        [.. File.ReadLines(Path.Combine(Checkout.Root, "tests", "FedActors.TestKit.Tables", "Reference", name))
             .Select(line => line.Split(','))];
 }

@@ -1,8 +1,8 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Optimisers;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 
-namespace FedActors.Analyses.Tests.Training;
+namespace FedActors.Analyses.Tests.Optimisers;
 
 public class AggregationStrategyTests
 {

@@ -1,10 +1,12 @@
 using System.Buffers.Binary;
 using System.Text;
 using CsCheck;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 
-namespace FedActors.Analyses.Tests.Training;
+namespace FedActors.Analyses.Tests.Export;
 
 public sealed class SafetensorsTests
 {

@@ -1,11 +1,10 @@
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 
-namespace FedActors.Analyses.Tests.Training;
+namespace FedActors.Analyses.Tests.Trainers;
 
 public class LocalTrainingTests
 {
@@ -153,7 +152,7 @@ public class LocalTrainingTests
         double[] start = [.. Enumerable.Repeat(1e300, Features + 1)];
         foreach (var plan in new[] { FedAvg(2, null, 1), FedAvg(1, null, 1) })
         {
-            double[] update = [.. Enumerable.Repeat(1.0, plan.UpdateLength(Model.Layout))];
+            double[] update = [.. Enumerable.Repeat(1.0, Model.Layout.Length)];
             Assert.That(
                 LocalTraining.RunToLastFinite(plan, 100, Model, start, huge, 1, update, new TrainingScratch()),
                 Is.EqualTo(new TrainingResult(huge.Rows, double.PositiveInfinity, HasFailed: true)));
@@ -250,7 +249,7 @@ public class LocalTrainingTests
         TrainingResult Outcome, double[] Update) Run(TrainingPlan plan, double[] start, PatientTable patients,
         ulong batchSeed = 1)
     {
-        var update = new double[plan.UpdateLength(Model.Layout)];
+        var update = new double[Model.Layout.Length];
         return (LocalTraining.Run(plan, 100, Model, start, patients, batchSeed, update, new TrainingScratch()), update);
     }
 }

@@ -1,9 +1,8 @@
 using System.Xml.Linq;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Identity;
 
-namespace FedActors.Reports.Tests;
+namespace FedActors.Cli.Tests.Results;
 
 /// <summary>The files that a researcher puts into a manuscript.</summary>
 public sealed class PaperTests
@@ -20,7 +19,7 @@ public sealed class PaperTests
         using var job = Simulate(keys);
 
         var result = JobResult.Parse(File.ReadAllBytes(job.PathOf("out", "result.json")));
-        var report = ReportTests.Text(File.ReadAllText(job.PathOf("out", "report.html")));
+        var report = PageText.Read(File.ReadAllText(job.PathOf("out", "report.html")));
         Assert.That(result.Methods, Is.Not.Empty);
         Assert.That(report, Does.Contain(string.Join(' ', result.Methods)));
         Assert.That(report, Does.Contain("The hospitals that took part were berlin, milan, paris."));

@@ -1,8 +1,9 @@
 using CsCheck;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 
-namespace FedActors.Analyses.Tests.Evaluation;
+namespace FedActors.Analyses.Tests.Scoring;
 
 public class BinaryEvaluationTests
 {
@@ -16,7 +17,7 @@ public class BinaryEvaluationTests
     [TestCase(0.997, 0.99)]
     [TestCase(1, 0.5)]
     public void The_threshold_is_the_share_of_positive_patients_and_never_1(double share, double threshold) =>
-        Assert.That(ModelEvaluation.ThresholdFor(share), Is.EqualTo(threshold));
+        Assert.That(Metric.ChooseThreshold(share), Is.EqualTo(threshold));
 
     [Test]
     public void Auroc_is_the_share_of_pairs_in_the_right_order_with_ties_half() => Judged.Sample((scores, labels) =>

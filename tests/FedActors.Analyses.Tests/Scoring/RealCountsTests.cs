@@ -1,6 +1,7 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 
-namespace FedActors.Analyses.Tests.Evaluation;
+namespace FedActors.Analyses.Tests.Scoring;
 
 public class RealCountsTests
 {

@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Scoring;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
+using FedActors.Hospital.Policy;
+using FedActors.Hospital.Records;
 
-namespace FedActors.Reports.Tests;
+namespace FedActors.Cli.Tests.Results;
 
 /// <summary>What <c>result.json</c> says about patients, and what it must not say.</summary>
 public sealed class JobResultTests
@@ -89,15 +91,15 @@ public sealed class JobResultTests
     }
 
     [Test]
-    public void A_description_is_grouped_by_a_column_also_in_the_text_for_a_hub()
+    public void A_description_is_grouped_by_a_column_also_in_the_job_for_a_hub()
     {
         using var job = Write(Large, "analysis = describe, inputs = [treated], by = sick");
         Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--out", job.Out).Error, Does.Contain("by or target"));
         File.WriteAllText(job.JobFile, File.ReadAllText(job.JobFile).Replace("target = sick,", ""));
 
         Assert.That((string?)Simulate(job).Description!["target"], Is.EqualTo("sick"));
-        var sent = JobFile.Of(JobFile.Open(job.JobFile, []).WriteForHub(), "hub", []).ReadOrThrow();
-        Assert.That(sent.Model.Meaning[^1], Does.Contain("sick"));
+        var sent = JobFile.Open(job.JobFile, []).Read().Settings.Own;
+        Assert.That(sent.GetProperty("by").GetString(), Is.EqualTo("sick"));
     }
 
     [Test]
@@ -119,7 +121,7 @@ public sealed class JobResultTests
             "dictionary.sick.type = boolean");
         var file = JobFile.Open(job.JobFile, []);
         var snapshot = PaperStudy.TakeSnapshot(
-            file.ReadPatients([]), new(file.ReadOrThrow().Dictionary), holdoutKey: [1]);
+            file.ReadPatients([]), new(file.Read().Dictionary), holdoutKey: [1]);
 
         Assert.That(() => snapshot.HoldOut(share),
             isRefused ? Throws.Exception.With.Message.Contains("held-out has no effect") : Throws.Nothing);
@@ -252,7 +254,9 @@ public sealed class JobResultTests
     [TestCase(5, null)]
     public void A_hospital_refuses_a_smaller_minimum_count_than_its_own(int minimum, string? rule)
     {
-        var verdicts = PolicyRules.Check(PolicyFile.DefaultUpdates, MadeUpRun.Plan.ForSum(1) with { MinimumCount = minimum });
+        var text = $"job {{ name = t, analysis = describe, dictionary.x.type = number, minimum-count = {minimum} }}";
+
+        var verdicts = PolicyRules.Check(PolicyFile.DefaultUpdates, JobFile.Of(text, "job.conf", []).CheckWithoutTable()!);
 
         Assert.That(verdicts.SingleOrDefault(verdict => verdict.Refusal is not null)?.Rule, Is.EqualTo(rule));
     }
@@ -287,5 +291,5 @@ public sealed class JobResultTests
     private static string ReadCounts(MadeUpJob job) =>
         JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!["patients"]!.ToJsonString();
 
-    private static string ReadReport(MadeUpJob job) => ReportTests.Text(File.ReadAllText(job.PathOf("out", "report.html")));
+    private static string ReadReport(MadeUpJob job) => PageText.Read(File.ReadAllText(job.PathOf("out", "report.html")));
 }

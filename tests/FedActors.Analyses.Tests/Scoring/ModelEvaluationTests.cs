@@ -1,8 +1,9 @@
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 using FedActors.Protocol.Faults;
 
-namespace FedActors.Analyses.Tests.Evaluation;
+namespace FedActors.Analyses.Tests.Scoring;
 
 public class ModelEvaluationTests
 {

@@ -1,7 +1,9 @@
 using CsCheck;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 
-namespace FedActors.Analyses.Tests.Evaluation;
+namespace FedActors.Analyses.Tests.Scoring;
 
 public class BinaryCountsTests
 {

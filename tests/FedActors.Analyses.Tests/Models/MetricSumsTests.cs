@@ -1,11 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using CsCheck;
-using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Training;
-using FedActors.Core.Results;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
 
-namespace FedActors.Analyses.Tests.Evaluation;
+namespace FedActors.Analyses.Tests.Models;
 
 public sealed class MetricSumsTests
 {
@@ -81,19 +81,19 @@ public sealed class MetricSumsTests
             Own = [new(Dice, 0.5, 0.4, 0.6, 20), new(Metric.Accuracy, 0.777, double.NaN, double.NaN, 20)],
         };
 
-        var text = JsonSerializer.Serialize(metrics, ResultJson.Compact);
+        var text = JsonSerializer.Serialize(metrics, MetricsJson.Compact);
 
         var file = JsonNode.Parse(text)!;
         Assert.That(((double)file["dice"]!, (double)file["accuracy"]!, (double)file["auroc"]!), Is.EqualTo((0.5, 0.777, 0.8)));
         Assert.That((file["diceInterval"]!.ToJsonString(), file["accuracyInterval"]), Is.EqualTo(("[0.4,0.6]", (JsonNode?)null)));
-        var again = JsonSerializer.Deserialize<TestedMetrics>(text, ResultJson.Compact);
-        Assert.That(JsonSerializer.Serialize(again, ResultJson.Compact), Is.EqualTo(text));
+        var again = JsonSerializer.Deserialize<TestedMetrics>(text, MetricsJson.Compact);
+        Assert.That(JsonSerializer.Serialize(again, MetricsJson.Compact), Is.EqualTo(text));
     }
 
     [Test]
     public void No_key_of_a_file_can_be_declared_as_a_metric_unless_it_is_one()
     {
-        var keys = ResultJson.Compact.GetTypeInfo(typeof(TestedMetrics)).Properties.Select(property => property.Name);
+        var keys = MetricsJson.Compact.GetTypeInfo(typeof(TestedMetrics)).Properties.Select(property => property.Name);
         var written = keys.Except(["outcome", "main", "positives"]).Except(Metric.BuiltIn.Select(metric => metric.Name));
 
         Assert.That(written.Where(key => (Dice with { Name = key }).CheckDeclaration() is null), Is.Empty);

@@ -1,9 +1,10 @@
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Protocol.Numerics;
 
-namespace FedActors.Analyses.Tests.Regression;
+namespace FedActors.Analyses.Tests.Training;
 
 public class LocalFitTests
 {

@@ -1,17 +1,15 @@
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Regression;
+using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 
-namespace FedActors.Analyses.Tests.Regression;
+namespace FedActors.Analyses.Tests.Training;
 
 public sealed class ExactFitTests
 {
@@ -159,8 +157,7 @@ public sealed class ExactFitTests
         weights[2] += offset;
         var job = PlanJob(Sick, new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, L2: 0));
 
-        var result = await RunAsync(
-            job, new Sequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
+        var result = await RunAsync(new Sequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
 
         Assert.That(result.Converged, Is.EqualTo(isReached));
         Assert.That(result.Terms.Select(term => term.P.HasValue), Is.All.EqualTo(isReached));
@@ -228,17 +225,17 @@ public sealed class ExactFitTests
     private static Task<JobResult> FitAsync(PatientTable[] hospitals, double l2 = 0, int rounds = 500)
     {
         var job = PlanJob(hospitals, new TrainingPlan(Algorithm.Newton, rounds, 1, 1, null, l2));
-        return RunAsync(job, new TrainedRegression(job, _ => job), hospitals);
+        return RunAsync(new TrainedRegression(job, _ => job), hospitals);
     }
 
     // The tables are prepared already, so no question reads records.
-    private static async Task<JobResult> RunAsync(JobPlan job, IAnalysis fit, PatientTable[] hospitals)
+    private static async Task<JobResult> RunAsync(IAnalysis fit, PatientTable[] hospitals)
     {
         var patients = Array.ConvertAll(hospitals, table => new JobPatients(null!, null!, new TabularTrainer(table)));
-        return (await DirectFederation.RunAsync(job, fit, patients)).Result;
+        return (await DirectFederation.RunAsync(Plans.Small().Open(_ => fit), patients)).Result;
     }
 
-    private static JobPlan PlanJob(PatientTable[] hospitals, TrainingPlan training)
+    private static TrainingJob PlanJob(PatientTable[] hospitals, TrainingPlan training)
     {
         var outcome = hospitals[0].Outcomes.Kind;
         var kind = Enum.GetValues<ModelKind>().First(one => ModelTraits.Of(one).Outcomes.SequenceEqual([outcome]));
@@ -247,10 +244,7 @@ public sealed class ExactFitTests
             Outcome = outcome,
             Classes = outcome == OutcomeKind.Class ? ["0", "1", "2"] : [],
         };
-        var minute = TimeSpan.FromMinutes(1);
-        return new JobPlan("fit", 1, 0, model, training, new CohortRules(1, 1, minute, [], 0, 1),
-            new SecureAggregationPlan(false, 64, 8, WeightCap: 1, minute), new PrivacyPlan(PrivacyMode.Off),
-            new EvaluationPlan(1, Metric.Auto));
+        return Plans.Small(patients: 0).Bind() with { Model = model, Training = training };
     }
 
     private sealed class GivenWeights(double[] weights) : IAnalysis

@@ -1,0 +1,84 @@
+using System.Text.RegularExpressions;
+using FedActors.Analyses.Tables;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Data.Drafting;
+
+/// <summary>Writes the SQL that reads a person's own files.</summary>
+public static partial class TableFiles
+{
+    /// <summary>The tables in a folder, or the file itself. Hidden files, documents, scripts and the results of runs
+    /// are not tables.</summary>
+    public static string[] List(string name)
+    {
+        if (!Directory.Exists(name))
+            return [name];
+        var everywhere = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false };
+        var all = Directory.GetFiles(name, "*", everywhere);
+        var results = all.Where(file => Path.GetFileName(file) == "rounds.jsonl")
+            .Select(file => Path.GetDirectoryName(file)!).Where(folder => Path.GetRelativePath(name, folder) != ".")
+            .Select(folder => folder + Path.DirectorySeparatorChar).ToList();
+        var files = all.Where(file => !NoTable().IsMatch(Path.GetFileName(file)))
+            .Where(file => !results.Exists(folder => file.StartsWith(folder, StringComparison.Ordinal)))
+            .Order(StringComparer.Ordinal).ToLookup(PatientQuery.IsCsv);
+        // A file with an unknown ending counts as CSV, unless it lies beside JSON or Parquet files. There it is
+        // probably a README.
+        var isCsv = !files.Contains(false) || files[true].Any(HasCsvEnding);
+        return files.Contains(isCsv) ? [.. files[isCsv]] : [name];
+    }
+
+    /// <summary>The source of these files, or of a query.</summary>
+    /// <exception cref="FaultException">There are both, or there is neither.</exception>
+    public static PatientSource ChooseSource(string[] files, string? query)
+    {
+        if (files.Length == 0 && query is null)
+            throw Refuse("There is no table to read.");
+        if (files.Length > 0 && query is not null)
+            throw Refuse("Both a file and a query are given.");
+        query ??= $"SELECT * FROM {WriteFrom([.. files.Select(Path.GetFullPath)])}";
+        return new PatientSource(query, files.FirstOrDefault("--query"))
+        {
+            Folders = [Environment.CurrentDirectory],
+            MayQuote = true,
+        };
+
+        static FaultException Refuse(string what) =>
+            new(new Fault(InputFaults.Usage, what, "command line", "Give a file, or a query with --query."));
+    }
+
+    /// <summary>The SQL that names the files after FROM.</summary>
+    public static string WriteFrom(IReadOnlyList<string> files)
+    {
+        if (files.Count > 1 && files.All(PatientQuery.IsCsv))
+            return WriteReading(files, marks: []);
+        return WriteNames(files);
+    }
+
+    /// <summary>The call that reads files of one format.</summary>
+    /// <param name="marks">The texts that stand for a missing value.</param>
+    public static string WriteReading(IReadOnlyList<string> files, IReadOnlyList<string> marks, params string[] options)
+    {
+        List<string> arguments = [WriteNames(files)];
+        if (marks.Count > 0)
+            arguments.Add($"nullstr = {WriteMarks(marks)}");
+        return $"{PatientQuery.ReaderOf(files[0])}({string.Join(", ", arguments.Concat(options))})";
+    }
+
+    /// <summary>The value of <c>nullstr</c>. Without the empty text, empty cells would make words of a column of
+    /// numbers.</summary>
+    public static string WriteMarks(IEnumerable<string> marks) => $"['', {string.Join(", ", marks.Select(Sql.Text))}]";
+
+    /// <summary>The types that read these columns as text.</summary>
+    public static string WriteAsText(IEnumerable<string> columns) =>
+        $"{{{string.Join(", ", columns.Select(name => $"{Sql.Text(name)}: 'VARCHAR'"))}}}";
+
+    private static string WriteNames(IReadOnlyList<string> files) =>
+        files is [var one] ? Sql.Text(one) : $"[{string.Join(", ", files.Select(Sql.Text))}]";
+
+    private static bool HasCsvEnding(string file) =>
+        Path.GetFileName(file).ToLowerInvariant().Split('.').Intersect(["csv", "tsv"]).Any();
+
+    [GeneratedRegex(@"(?i)^(readme|licen[cs]e)\b|\.(conf|md|html|pdf|docx|log|sh|py|r|sql|ipynb)$")]
+    private static partial Regex NoTable();
+}

@@ -1,0 +1,65 @@
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Analyses.Tests.Training;
+
+public sealed class TrainingCodeTests
+{
+    /// <summary>An aggregator on another node knows the session, and not the job.</summary>
+    [Test]
+    public void The_ring_of_a_session_fits_the_encoding_of_its_updates(
+        [Values(PrivacyMode.Off, PrivacyMode.PatientDistributed, PrivacyMode.Hospital)] PrivacyMode mode,
+        [Values(32, 64)] int ringBits)
+    {
+        var job = Of(new PrivacyPlan(mode, Epsilon: 2)).WithSums(sums => sums with { RingBits = ringBits });
+        var round = PlanRound(job, hospitals: 7);
+
+        var spec = PlanSession(round);
+
+        Assert.That(spec.Fault(), Is.Null);
+        Assert.That((spec.Ring.WordBits, spec.Ring.Coordinates), Is.EqualTo((ringBits, round.Code.Words)));
+    }
+
+    /// <summary>
+    /// The noise shares are sized for this many survivors. A sum with fewer survivors would have less noise than the
+    /// ledger assumes.
+    /// </summary>
+    [TestCase(PrivacyMode.PatientDistributed, 9, 0, 9)]
+    [TestCase(PrivacyMode.Hospital, 3, 0.85, 9)]
+    [TestCase(PrivacyMode.PatientLocal, 9, 0, 7)]
+    public void A_session_opens_no_sum_of_fewer_hospitals_than_the_shares_of_noise_count_on(
+        PrivacyMode mode, int survivors, double share, int least)
+    {
+        var job = Of(new PrivacyPlan(mode, Epsilon: 2, MinimumSurvivors: survivors, MinimumSurvivorShare: share));
+
+        var spec = PlanSession(PlanRound(job, hospitals: 10));
+
+        Assert.That(Thresholds.For(10).MinSurvivors, Is.EqualTo(7), "the protocol alone asks for fewer");
+        Assert.That(spec.Thresholds.MinSurvivors, Is.EqualTo(least));
+    }
+
+    [Test]
+    public void Hospitals_whose_jobs_have_different_numbers_of_rounds_share_no_session()
+    {
+        Assert.That(SessionOf(5), Is.Not.EqualTo(SessionOf(20)));
+
+        static Digest SessionOf(int rounds) => PlanSession(PlanRound(Plans.Small(rounds), hospitals: 3)).SessionId();
+    }
+
+    private static SmallJob Of(PrivacyPlan privacy) => Plans.Small(rounds: 20, patients: 1000).With(privacy)
+        .WithTraining(training => training with { LocalSteps = 1 })
+        .WithEvaluation(_ => new EvaluationPlan());
+
+    private static RoundTask PlanRound(SmallJob job, int hospitals)
+    {
+        var run = job.Open();
+        return run.PlanRound(run.Start(GlobalModel.None), MadeUpStudy.NameHospitals(hospitals).Sort());
+    }
+
+    private static RoundSpec PlanSession(RoundTask round) =>
+        round.Shape.PlanSession(round.Run.Compiled, new RoundId("job", 1, 1), default, default, round.Cohort, default);
+}

@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Sections;
+using FedActors.Reports.Wording;
+
+namespace FedActors.TestKit;
+
+/// <summary>A made-up run that resembles the breast-tumour job, for tests of the output that users see.</summary>
+public static class MadeUpRun
+{
+    public const string WeightsSha256 = "00ff000000000000000000000000000000000000000000000000000000000000";
+
+    public static ImmutableArray<string> Hospitals { get; } = ["amsterdam", "berlin", "madrid", "milan", "paris"];
+
+    public static CaseWords Words { get; } = new("tumour", "tumours", "biopsies");
+
+    public static RunSummary Summary { get; } = new(
+        "breast-tumour", 1, "fedavg", 5, 60, 31, 3.125,
+        new ComparedMetrics(MetricsOf(.9918, 8, 6))
+        {
+            AurocInterval = new Interval(.9851, .9955),
+            ByHospital = [new ComparedMetrics(MetricsOf(.97, 1, 0)) { Hospital = "berlin" }],
+        },
+        new ComparedMetrics(MetricsOf(.9943, 4, 7)) { MaxWeightDifference = 0.1 + 0.2 },
+        AloneSummary.Of([
+            new ComparedMetrics(MetricsOf(.9897, 9, 4)) { Hospital = "amsterdam", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9890, 93, 0)) { Hospital = "berlin", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9859, 0, 242)) { Hospital = "madrid", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9932, 1, 38)) { Hospital = "milan", TrainedOn = 40 },
+            new ComparedMetrics(MetricsOf(.9865, 37, 0)) { Hospital = "paris", TrainedOn = 40 },
+        ]),
+        new ComparedMetrics(MetricsOf(.9919, 12, 1)),
+        new SecureAggregationSummary(true, 4, 32, 1, 3),
+        PrivacySummary.None(Hospitals),
+        new TrafficSummary(123_456, 654_321),
+        new ParticipationSummary(5, 3, 3),
+        WeightsSha256,
+        new TestSummary(369, 122),
+        101.5,
+        ModelRound: 60, StoppedEarly: false,
+        new HospitalsEvaluation(55,
+            new Metrics
+            {
+                Hospitals = 5,
+                N = 200,
+                Positives = 86,
+                Auroc = .9921,
+                AurocError = .0004,
+                Accuracy = .965,
+                LogLoss = .11,
+                Sensitivity = .94,
+                Specificity = .98,
+                CalibrationError = .03,
+            }))
+    {
+        Patients = new PatientsSummary(600, 600, 200, 369, [new PatientsLeftOut("paris", 31, "no value in 'age'")]),
+        Threshold = 0.45,
+        AtSpecificity = new SensitivityAt(0.9, 0.95, 0.31),
+    };
+
+    public static ImmutableArray<RoundLine> Rounds { get; } = [.. Enumerable.Range(1, 60).Select(Round)];
+
+    public static TrainedModel Model { get; } = Seal(
+        new ModelPlan(ModelKind.LogisticRegression, []).With(new Preparation(
+            [.. Enumerable.Range(0, 30).Select(i =>
+                new InputPlan($"feature {i}") { Kind = ColumnKind.Number, Centre = i + 0.5, Scale = 2.5 })],
+            new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })),
+        GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]));
+
+    public static TrainingJob Plan { get; } = Plans.Small(name: "breast-tumour").Bind();
+
+    public static JobResult Result { get; } = TestModel()
+        .WithTraining(new TrainingSummary("fedavg", 60, 1, 1))
+        .WithEvaluation(new TestedPatients(HeldOut: true, 369)) with
+    {
+        Hospitals = Hospitals,
+        ModelSha256 = Model.Sha256,
+        WeightsSha256 = WeightsSha256,
+        SecureAggregation = Summary.SecureAggregation,
+    };
+
+    /// <summary>The content of a simulation's report.</summary>
+    public static ModelView Show(RunSummary summary)
+    {
+        var story = new DataStory("Breast tumours: five hospitals", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
+        var counts = Hospitals.Zip([16, 2, 38, 28, 6], (name, cases) => new HospitalCounts(name, 40, cases));
+        var simulation = new SimulationView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1")
+        {
+            Notes = ["'file' has a value of its own for each patient. It is not an input."],
+        };
+        return new ModelView(Result, Model.Model with { Outcome = summary.Federated.Outcome }, story, simulation);
+    }
+
+    private static TrainedModel Seal(ModelPlan model, GlobalModel weights) =>
+        new("breast-tumour", model, weights, $"{ModelHash.Of(model, weights.ParametersHash)}") { Threshold = 0.45 };
+
+    private static JobResult TestModel()
+    {
+        var rows = new Predictions(
+            Enumerable.Range(0, 369).Select(i => (i + 0.5) / 369).ToArray(),
+            Outcomes.Binary([.. Enumerable.Range(0, 369).Select(i => i >= 247 ? 1.0 : 0)]));
+        double[][] losses = [.. Rounds.Select(line => new[] { line.Round - 1, line.Loss, double.NaN })];
+        return ModelTest.Run(Plan, rows, 0.45).Add(new ResultCurve("training", ["round", "loss", "metric"], losses));
+    }
+
+    /// <summary>Evaluated every fifth round; berlin is late three times, madrid once.</summary>
+    public static RoundLine Round(int round)
+    {
+        var evaluated = round % 5 == 0 || round == 1;
+        ImmutableArray<DroppedHospital> dropped = round switch
+        {
+            7 or 8 => [new DroppedHospital("berlin", "Training", "no update before the deadline of 60 s")],
+            21 => [
+                new DroppedHospital("berlin", "Training", "no update before the deadline of 60 s"),
+                new DroppedHospital("madrid", "Masking", "the hospital was restarted"),
+            ],
+            _ => [],
+        };
+        return new RoundLine(
+            round, 1, [.. Hospitals.Where(hospital => dropped.All(one => one.Hospital != hospital))], dropped,
+            0.1 + 0.5 * Math.Exp(-round / 9.0),
+            evaluated ? 0.9918 - 0.02 * Math.Exp(-round / 12.0) : double.NaN,
+            1240, 2480, 41.5, WeightsSha256, 0, evaluated ? 0.12 + 0.5 * Math.Exp(-round / 9.0) : double.NaN);
+    }
+
+    /// <summary>Metrics for 122 tumours and 247 harmless biopsies.</summary>
+    private static Metrics MetricsOf(double auroc, int missed, int falseAlarms) => new()
+    {
+        Auroc = auroc,
+        Accuracy = (369.0 - missed - falseAlarms) / 369,
+        LogLoss = 0.0925 + missed / 500.0,
+        Sensitivity = (122.0 - missed) / 122,
+        Specificity = (247.0 - falseAlarms) / 247,
+        N = 369,
+        Missed = missed,
+        FalseAlarms = falseAlarms,
+    };
+}

@@ -1,0 +1,80 @@
+using System.Collections.Concurrent;
+using FedActors.Analyses;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Patients;
+
+namespace FedActors.Simulation.Tests.Checks;
+
+/// <summary>A table whose rows a test deals to hospitals. Jobs of exact sums run on it without actors or queries.
+/// </summary>
+public sealed class DealtPatients(CompiledJob job, Table table)
+{
+    /// <summary>What the last job has found at each hospital, by the hospital's number.</summary>
+    public ConcurrentBag<(int Hospital, OwnFinding Finding)> Findings { get; } = [];
+
+    /// <summary>The job and all rows of its query.</summary>
+    /// <param name="data">The folder of the data files; null for that of the job file.</param>
+    public static DealtPatients Open(string jobFile, string? data, params (string Key, string Value)[] settings)
+    {
+        var overrides = settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value));
+        var options = new SimulationOptions(jobFile, data, null, [.. overrides], Fresh: false);
+        var opened = OpenedJob.Open(options.OpenFile(), options, CancellationToken.None);
+        return new DealtPatients(opened.Run.Compiled, opened.Cohort.Table);
+    }
+
+    /// <summary>The place of each row among the sorted rows. A query returns its rows in any order.</summary>
+    public int[] RankRows()
+    {
+        var sorted = Enumerable.Range(0, table.Rows).OrderBy(
+            row => string.Join(',', table.Columns.Select(column => column.Text(row))), StringComparer.Ordinal);
+        return [.. sorted.Index().OrderBy(one => one.Item).Select(one => one.Index)];
+    }
+
+    /// <param name="hospitalOf">The hospital of a row, from 0.</param>
+    public Task<JobResult> RunAsync(Func<int, int> hospitalOf) => RunAsync(hospitalOf, AnalysisCatalog.BuiltIn.Create);
+
+    /// <summary>Runs only the count and the checks of the columns. Their findings are in <see cref="Findings"/>.
+    /// </summary>
+    public Task CheckAsync(Func<int, int> hospitalOf) =>
+        RunAsync(hospitalOf, context => new FirstSums(AnalysisCatalog.BuiltIn.Create(context), 3));
+
+    private async Task<JobResult> RunAsync(Func<int, int> hospitalOf, AnalysisFactory analyses)
+    {
+        Findings.Clear();
+        var run = AnalysisRun.Open(job, analyses);
+        var hospitals = Enumerable.Range(0, table.Rows).GroupBy(hospitalOf).OrderBy(rows => rows.Key)
+            .Select(rows => Open(RowFilter.Parse(run.Job), rows.Key, [.. rows]));
+        return (await DirectFederation.RunAsync(run, [.. hospitals])).Result;
+    }
+
+    private JobPatients Open(RowFilter filter, int hospital, int[] rows)
+    {
+        var all = new Records(table, rows, [.. Enumerable.Range(0, rows.Length)]);
+        var selected = filter.Apply(all);
+        var none = new Records(table, [], []);
+        return new JobPatients(selected, none, new TabularTrainer(selected, none))
+        {
+            Excluded = all.Count - selected.Count,
+            OnFinding = finding => Findings.Add((hospital, finding)),
+        };
+    }
+
+    private sealed class FirstSums(IAnalysis analysis, int sums) : IAnalysis
+    {
+        public Disclosure Limits => analysis.Limits;
+
+        public IJobModel? Model => analysis.Model;
+
+        public Step? NextStep(State state) => state.Sums < sums ? analysis.NextStep(state) : null;
+
+        public State Fold(State state, OpenSum sum) => analysis.Fold(state, sum);
+
+        public JobResult Finish(State state, JobResult result) => result;
+    }
+}

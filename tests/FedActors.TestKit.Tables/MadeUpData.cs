@@ -1,0 +1,57 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.TestKit;
+
+/// <summary>Stands for a hospital's patients. Its answers differ from hospital to hospital and from round to round, so
+/// that a sum shows which updates it holds.</summary>
+public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingData, ITrainer, IClipsPatients
+{
+    public const int PatientsEach = 12;
+
+    public ITrainer Trainer => this;
+
+    public int Patients => PatientsEach;
+
+    public ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+
+    public Readiness Check(IQuestion question) => new(null, PatientsEach);
+
+    public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+        new(new Readiness(null, PatientsEach));
+
+    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    {
+        answer.Span.Fill(1 + RoundSeed.Of(1, hospital, 1) % 1000);
+        return ValueTask.CompletedTask;
+    }
+
+    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        var random = new SplitMix64(task.Seed);
+        var layout = task.Job.Model.Layout;
+        double[] change = [.. Enumerable.Range(0, layout.Length).Select(_ => random.NextUniform() - 0.5)];
+        layout.Element.Write(change, update.Span);
+        return new(new TrainingResult(PatientsEach, Loss: 1));
+    }
+
+    public ValueTask ClippedSumAsync(
+        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
+        CancellationToken stop)
+    {
+        sum.Span.Fill(clip / sum.Length);
+        return ValueTask.CompletedTask;
+    }
+
+    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        throw new NotSupportedException("No simulated job evaluates.");
+
+    public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) => new(this);
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+}
