@@ -1,5 +1,8 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace FedActors.Structure.Tests;

@@ -3,8 +3,12 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Akka.Actor;
+using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
+using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Structure.Tests;
 

@@ -26,7 +26,7 @@ public sealed class NeedsTests
         AssertFails(() => Needs.RequireProgram("/usr/bin/absent", "absent"), "Install the package 'absent'");
 
     [Test]
-    public void No_test_skips_itself_except_for_hardware_or_a_browser() => Assert.That(
+    public void No_test_skips_itself_except_for_hardware() => Assert.That(
         FindSources(@"Assert\.(Ignore|Inconclusive|Warn)\(|Assume\.That|[\[ .]Ignore(\(""| = "")|unittest\.skip"),
         Is.EqualTo((string[])["Needs.cs"]));
 

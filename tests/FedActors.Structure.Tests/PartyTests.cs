@@ -1,5 +1,9 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
+using FedActors.Analyses;
+using FedActors.Core.Steps;
+using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
 
 namespace FedActors.Structure.Tests;
 

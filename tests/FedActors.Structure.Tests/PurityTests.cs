@@ -1,3 +1,4 @@
+using FedActors.Protocol.Machines;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;

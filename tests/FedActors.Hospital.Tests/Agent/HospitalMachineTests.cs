@@ -1,6 +1,4 @@
-using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
@@ -12,22 +10,23 @@ namespace FedActors.Hospital.Tests.Agent;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class HospitalMachineTests : IDisposable
 {
+    private readonly MadeUpStudy _study = new(MadeUpStudy.NameHospitals(4));
     private readonly ModelCaches _models = new();
     private readonly List<Effect> _effects = [];
     private readonly HospitalMachine _machine;
 
-    public HospitalMachineTests()
-    {
-        var hospital = MadeUpStudy.NameHospitals(1)[0];
-        _machine = new HospitalMachine(new HospitalSite(hospital, Data: new MadeUpData(hospital)), _models);
-    }
+    public HospitalMachineTests() => _machine = new HospitalMachine(_study.CreateSite(), _models);
 
     private List<Peer.Child> Trainers => [.. _effects.OfType<HospitalMachine.StartTrainer>().Select(start => start.Child)];
 
     private List<JobTrainer.Train> Tasks =>
         [.. _effects.OfType<Effect.Send>().Select(send => send.Message).OfType<JobTrainer.Train>()];
 
-    public void Dispose() => _machine.Dispose();
+    public void Dispose()
+    {
+        _machine.Dispose();
+        _study.Dispose();
+    }
 
     [Test]
     public void A_job_that_is_closed_and_offered_again_gets_its_next_trainer_only_when_the_last_has_stopped()
@@ -69,15 +68,8 @@ public sealed class HospitalMachineTests : IDisposable
         Assert.That(Tasks, Has.Count.EqualTo(2));
     }
 
-    private void Ask(string job)
-    {
-        var plan = Scenario.Train(job, secure: false);
-        var state = new AnalysisRun(plan, TrainingRounds.Alone(plan)).Start(GlobalModel.None);
-        _models.Open(job).Add(state);
-        var offer = new RoundProtocol.RoundOffered(
-            new RoundId(job, 1, 1), plan, PlanHash.Of(plan), state.Weights.Hash, MadeUpStudy.NameHospitals(4));
-        Handle(offer with { AsksOnly = true, Findings = state.Findings.Hash }, Peer.Parent);
-    }
+    private void Ask(string job) =>
+        Handle(_study.Offer(Plans.Small(name: job), _models) with { AsksOnly = true }, Peer.Parent);
 
     private void Close(string job) => Handle(new RoundProtocol.JobClosed(new RoundId(job, 2, 1)), Peer.Parent);
 

@@ -3,7 +3,7 @@ using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
-namespace FedActors.Hospital.Tests.Agent;
+namespace FedActors.TestKit;
 
 /// <summary>A release record in memory, whose disk a test can fill.</summary>
 internal sealed class MemoryReleases : IReleaseRecord

@@ -1,7 +1,7 @@
+using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -12,20 +12,18 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Tests.Agent;
 
 public sealed class ParticipationStateTests
 {
     private static readonly HospitalId Berlin = new("berlin");
-    private static readonly HospitalFacts Facts = new(Round: null, CanMask: true, RequiresSecureSums: false);
-    private static readonly JobPlan Plan = new(
-        "job", 1, 100, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
-        new TrainingPlan(Algorithm.FedAvg, 3, 1, 1, null, 0),
-        new CohortRules(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(false, 32, 8, WeightCap: 40, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+    private static readonly ImmutableArray<HospitalId> Three = [Berlin, new("madrid"), new("paris")];
+    private static readonly HospitalFacts Facts = new(Round: null);
+    private static readonly HospitalPolicy Lenient = MadeUpHub.Lenient;
+
+    private static readonly SmallJob Plan = Plans.Small(features: 1, patients: 100, weightCap: 40, name: "job")
+        .WithTraining(training => training with { LocalSteps = 1 });
 
     [Test]
     public void An_offer_that_fits_is_trained() =>
@@ -43,42 +41,22 @@ public sealed class ParticipationStateTests
     [Test]
     public void Exact_statistics_have_no_weights_that_a_cap_could_limit()
     {
-        var statistics = Plan.ForSum(length: 2);
-        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(
-            Offer(1) with { Plan = statistics, PlanHash = PlanHash.Of(statistics) },
-            Facts with { Policy = Lenient with { NominalPatients = 1 << 20 } }), Is.InstanceOf<OfferAnswer.Train>());
+        var job = new JobContext(Plan.Terms, Plan.Settings with { Analysis = "older-than-mean" }).Compile();
+        var run = AnalysisRun.Open(job, new OlderThanMean().Create);
+
+        Assert.That(AnswerFirstRound(run, Lenient with { NominalPatients = 1 << 20 }), Is.InstanceOf<OfferAnswer.Train>());
     }
 
     [TestCase(3, true)]
     [TestCase(2, false)]
     public void An_exact_fit_has_no_weight_cap_but_keeps_the_policys_limit_of_rounds(int limit, bool isAnswered)
     {
-        var job = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Newton } };
-        var offer = Offer(1) with { Plan = job, PlanHash = PlanHash.Of(job) };
-        var run = new AnalysisRun(job, new TrainedRegression(job, _ => job));
-        var facts = Facts with
-        {
-            Round = run.PlanRound(run.Start(GlobalModel.None), offer.Cohort),
-            Policy = Lenient with { NominalPatients = 1 << 20, MaximumRounds = limit },
-        };
-        Assert.That(ParticipationState.Create(Berlin).Answer(offer, facts) is OfferAnswer.Train,
-            Is.EqualTo(isAnswered));
-    }
+        var run = Plan.WithTraining(training => training with { Algorithm = Algorithm.Newton })
+            .Open(AnalysisCatalog.BuiltIn.Create);
 
-    [Test]
-    public void A_hospital_that_requires_secure_sums_sends_no_plain_update() =>
-        Assert.That(
-            ParticipationState.Create(Berlin).AnswerTraining(Offer(1), Facts with { RequiresSecureSums = true }),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
-                .And.Property("Detail").StartsWith("FA-6018"));
+        var answer = AnswerFirstRound(run, Lenient with { NominalPatients = 1 << 20, MaximumRounds = limit });
 
-    [Test]
-    public void A_hospital_without_a_key_takes_no_part_in_a_secure_sum()
-    {
-        var secure = Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = true } };
-        var offer = Offer(1) with { Plan = secure, PlanHash = PlanHash.Of(secure) };
-        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts with { CanMask = false }),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused));
+        Assert.That(answer is OfferAnswer.Train, Is.EqualTo(isAnswered));
     }
 
     // A sum of two hospitals cannot hide one's update from the other. A plan may also require more than three.
@@ -89,39 +67,25 @@ public sealed class ParticipationStateTests
     public void A_secure_sum_with_too_few_hospitals_is_declined_with_its_fault_number(
         int invited, int minimum, bool isTrained)
     {
-        var plan = Plan with
-        {
-            SecureAggregation = Plan.SecureAggregation with { Enabled = true },
-            Cohort = Plan.Cohort with { Minimum = minimum },
-        };
+        var plan = Plan.WithCohort(cohort => cohort with { Minimum = minimum });
         HospitalId[] all = [Berlin, new("milan"), new("paris"), new("rome")];
-        var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan), Cohort = [.. all[..invited]] };
+        var offer = Offer(1) with { Job = plan.Compile(), Cohort = [.. all[..invited]] };
 
         var answer = ParticipationState.Create(Berlin).AnswerTraining(offer, Facts);
 
         Assert.That(answer, isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-5007"));
-        // A declined offer has no valid thresholds, so no session can open.
-        Assert.That(() => RoundCode.ChooseThresholds(plan, invited),
-            isTrained ? Throws.Nothing : Throws.InstanceOf<ArgumentException>());
     }
 
     [Test]
-    public void A_plan_that_is_not_the_one_its_hash_names_is_declined() =>
-        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(Offer(1) with { PlanHash = default }, Facts),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
-                .And.Property("Detail").StartsWith("FA-5027"));
-
-    [Test]
-    public void A_strategy_with_state_is_declined_if_the_hospital_cannot_store_state()
+    public void Settings_that_the_terms_do_not_name_are_declined()
     {
-        var plan = Plan with { Training = Plan.Training with { Algorithm = Algorithm.Scaffold } };
-        var offer = Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
-        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts), Is.InstanceOf<OfferAnswer.Train>());
-        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts with { CanKeep = false }),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-4010")
-                .And.Property("Detail").Contains("job.training.algorithm"));
+        var swapped = Plan.Compile() with { Settings = Plan.WithPatients(99).Compile().Settings };
+
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(Offer(1) with { Job = swapped }, Facts),
+            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.Refused)
+                .And.Property("Detail").Contains("do not match their hash"));
     }
 
     [Test]
@@ -141,13 +105,10 @@ public sealed class ParticipationStateTests
     public void A_private_job_is_declined_if_its_patient_id_does_not_match_the_hospitals(
         string? asked, string? own, string? reason)
     {
-        var plan = Plan with
-        {
-            Privacy = new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1, Delta: 1e-5, PatientId: asked),
-        };
+        var plan = Plan.With(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 1, Delta: 1e-5, PatientId: asked));
         var facts = Facts with { Policy = Lenient, PatientId = own };
         var answer = ParticipationState.Create(Berlin)
-            .AnswerTraining(Offer(1) with { Plan = plan, PlanHash = PlanHash.Of(plan) }, facts);
+            .AnswerTraining(Offer(1) with { Job = plan.Compile() }, facts);
         if (reason is null)
             Assert.That(answer, Is.InstanceOf<OfferAnswer.Train>());
         else
@@ -157,36 +118,25 @@ public sealed class ParticipationStateTests
     }
 
     /// <summary>
-    /// These refusals do not depend on the policy. With plain sums or several steps, a hospital's share of the noise
-    /// would not protect its patients.
+    /// These refusals do not depend on the policy. With several steps, a hospital's share of the noise would not
+    /// protect its patients.
     /// </summary>
-    [TestCase(true, 1, 3, null)]
-    [TestCase(false, 1, 3, "plain sums")]
-    [TestCase(true, 2, 3, "one gradient sum a round")]
-    [TestCase(true, 1, 4, "a round invites only 3 hospitals")]
+    [TestCase(1, 3, null)]
+    [TestCase(2, 3, "one gradient sum a round")]
+    [TestCase(1, 4, "a round invites only 3 hospitals")]
     public void Shared_noise_that_hides_nothing_is_declined_whatever_policy_and_hub_allow(
-        bool isSecure, int localSteps, int survivors, string? reason)
+        int localSteps, int survivors, string? reason)
     {
-        var plan = Plan with
-        {
-            Training = Plan.Training with { LocalSteps = localSteps },
-            SecureAggregation = Plan.SecureAggregation with { Enabled = isSecure },
-            Privacy = new PrivacyPlan(
-                PrivacyMode.PatientDistributed, Epsilon: 1, Delta: 1e-5, MinimumSurvivors: survivors),
-        };
-        var offer = Offer(1) with
-        {
-            Plan = plan,
-            PlanHash = PlanHash.Of(plan),
-            Cohort = [Berlin, new("madrid"), new("paris")],
-        };
-        var answer = ParticipationState.Create(Berlin).AnswerTraining(offer, Facts with { Policy = Lenient });
+        var plan = Plan.WithTraining(training => training with { LocalSteps = localSteps }).With(
+            new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1, Delta: 1e-5, MinimumSurvivors: survivors));
+
+        var answer = ParticipationState.Create(Berlin)
+            .AnswerTraining(Offer(1) with { Job = plan.Compile() }, Facts with { Policy = Lenient });
+
         if (reason is null)
             Assert.That(answer, Is.InstanceOf<OfferAnswer.Train>());
         else
-            Assert.That(answer, Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason")
-                .EqualTo(DropReason.PrivacyRefused)
-                .And.Property("Detail").StartsWith("FA-6033").And.Property("Detail").Contains(reason));
+            Assert.That(answer, Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").Contains(reason));
     }
 
     [Test]
@@ -214,8 +164,8 @@ public sealed class ParticipationStateTests
     [TestCase(1001, int.MaxValue, false)]
     public void An_offer_beyond_the_limit_of_attempts_is_declined(int attempt, int planned, bool isTrained)
     {
-        var plan = Plan with { Cohort = Plan.Cohort with { Attempts = planned } };
-        var offer = Offer(1, attempt) with { Plan = plan, PlanHash = PlanHash.Of(plan) };
+        var plan = Plan.WithCohort(cohort => cohort with { Attempts = planned });
+        var offer = Offer(1, attempt) with { Job = plan.Compile() };
         Assert.That(ParticipationState.Create(Berlin).AnswerTraining(offer, Facts), isTrained
             ? Is.InstanceOf<OfferAnswer.Train>()
             : Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6042"));
@@ -230,11 +180,15 @@ public sealed class ParticipationStateTests
                 : Is.InstanceOf<OfferAnswer.Train>());
 
     [Test]
-    public void Without_a_policy_a_hospital_limits_what_a_job_asks_of_its_update() =>
-        Assert.That(
-            ParticipationState.Create(Berlin).AnswerTraining(
-                Offer(1), Facts with { Updates = PolicyRulesTests.Updates with { MinimumRange = 8.5 } }),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6040"));
+    public void Without_a_policy_a_hospital_limits_what_a_job_asks_of_its_update([Values(8, 8.5)] double range)
+    {
+        var limits = PolicyRulesTests.Updates.Training with { MinimumRange = range, MinimumWeightCap = 1 };
+        var facts = Facts with { Updates = PolicyRulesTests.Updates with { Training = limits } };
+
+        Assert.That(ParticipationState.Create(Berlin).AnswerTraining(Offer(1), facts), range > 8
+            ? Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith("FA-6040")
+            : Is.InstanceOf<OfferAnswer.Train>());
+    }
 
     [Test]
     public void A_hospital_ignores_an_offer_that_does_not_invite_it() =>
@@ -268,14 +222,15 @@ public sealed class ParticipationStateTests
             Is.EqualTo(new OfferAnswer.Known(ParticipationPhase.Ready)));
     }
 
-    private static readonly HospitalPolicy Lenient = new(
-        "ward", WithoutNoise.AnyHospitals, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
-        new PrivacyBudget(4, 1e-4), new PrivacyBudget(4, 1e-4), new CompositionRule(null, 0), 40, 1, 0, 0.1, 1, 100, 1,
-        0, false);
+    private static OfferAnswer AnswerFirstRound(AnalysisRun run, HospitalPolicy policy)
+    {
+        var facts = new HospitalFacts(run.PlanRound(run.Start(GlobalModel.None), Three), policy);
+        return ParticipationState.Create(Berlin).Answer(Offer(1) with { Job = run.Compiled }, facts);
+    }
 
     private static ParticipationState InRound(int round, int attempt) =>
         ParticipationState.Create(Berlin).Begin(new RoundId("job", round, attempt));
 
     private static RoundProtocol.RoundOffered Offer(int round, int attempt = 1) =>
-        new(new RoundId("job", round, attempt), Plan, PlanHash.Of(Plan), default, [Berlin]);
+        new(new RoundId("job", round, attempt), Plan.Compile(), default, Three);
 }

@@ -1,12 +1,8 @@
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Tests.Agent;
 
@@ -16,25 +12,22 @@ public sealed class ReleaseTests : IDisposable
 {
     private readonly MadeUpStudy _study = new(MadeUpStudy.NameHospitals(4));
     private readonly MemoryReleases _releases = new();
+    private readonly ModelCaches _models = new();
     private readonly HospitalSite _site;
 
-    public ReleaseTests()
-    {
-        var hospital = MadeUpStudy.NameHospitals(1)[0];
-        _site = new HospitalSite(hospital, Data: new MadeUpData(hospital)) { Releases = _releases };
-    }
+    public ReleaseTests() => _site = _study.CreateSite() with { Releases = _releases };
 
     public void Dispose() => _study.Dispose();
 
     [Test]
     public async Task An_update_has_its_entry_when_the_trainer_hands_it_over()
     {
-        var trained = (JobTrainer.Trained)await RunAsync(CreateTask(Scenario.Train("heparin.fit", secure: true)));
+        var trained = (JobTrainer.Trained)await RunAsync(CreateTask(Plans.Small(name: "fit").Within("heparin")));
 
         var entry = _releases.Entries.Single();
         Assert.That((entry.Person, entry.Study, entry.Job), Is.EqualTo(("ada", "heparin", "fit")));
         Assert.That((entry.Round, entry.Attempt, entry.Step), Is.EqualTo((1, 2, "train")));
-        Assert.That((entry.Secure, entry.Noise, entry.Epsilon), Is.EqualTo((true, "off", (double?)null)));
+        Assert.That((entry.Noise, entry.Epsilon), Is.EqualTo(("off", (double?)null)));
         Assert.That(entry.Snapshot, Is.EqualTo($"{_study.Permit.Snapshot}"));
         Assert.That(entry.Bytes, Is.EqualTo(trained.Update.Length));
         Assert.That(entry.Partners, Is.EqualTo((string[])["h2", "h3", "h4"]));
@@ -43,11 +36,11 @@ public sealed class ReleaseTests : IDisposable
     [Test]
     public void An_entry_with_noise_has_the_jobs_epsilon_rounded_up()
     {
-        var task = CreateTask(Scenario.Noisy("own-noise", secure: true));
+        var task = CreateTask(PrivatePlans.Of(features: 4));
 
         var entry = ReleaseEntry.DescribeVector(_site.Hospital, task, bytes: 8);
 
-        var exact = JobPrivacy.Terms(task.Offer.Plan, 4).Cost.Epsilon;
+        var exact = task.Round.Step.Noise!.Price(4).Cost.Epsilon;
         Assert.That(entry.Epsilon, Is.InRange(exact, exact * 1.001));
         Assert.That(entry.Noise, Is.EqualTo("patient-local"));
     }
@@ -55,7 +48,7 @@ public sealed class ReleaseTests : IDisposable
     [Test]
     public async Task A_question_gets_no_entry_and_is_refused_if_the_record_is_damaged()
     {
-        var task = CreateTask(Scenario.Train("job", secure: true));
+        var task = CreateTask(Plans.Small());
         task = task with { Offer = task.Offer with { AsksOnly = true } };
         Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.Ready>());
         Assert.That(_releases.Entries, Is.Empty);
@@ -69,10 +62,9 @@ public sealed class ReleaseTests : IDisposable
     public async Task With_a_full_disk_the_hub_gets_the_reason_and_no_update()
     {
         _releases.IsFull = true;
-        var offered = CreateTask(Scenario.Train("job", secure: false));
-        var models = new ModelCaches();
-        models.Open("job").Add(offered.Round.State);
-        using var machine = new HospitalMachine(_site, models);
+        var offered = CreateTask(Plans.Small());
+        using var machine = new HospitalMachine(_site, _models);
+
         var task = ListMessages(machine, offered.Offer).OfType<JobTrainer.Train>().Single();
 
         var declined = (RoundProtocol.Declined)ListMessages(machine, await RunAsync(task)).Single();
@@ -88,12 +80,10 @@ public sealed class ReleaseTests : IDisposable
     private async Task<JobTrainer.Result> RunAsync(JobTrainer.Train task) =>
         await new JobTrainer(_site, _ => { }).RunAsync(task);
 
-    private JobTrainer.Train CreateTask(JobPlan plan)
+    private JobTrainer.Train CreateTask(SmallJob job)
     {
-        var run = new AnalysisRun(plan, TrainingRounds.Alone(plan));
-        var round = run.PlanRound(run.Start(GlobalModel.None), MadeUpStudy.NameHospitals(4));
-        var offer = new RoundProtocol.RoundOffered(
-            new RoundId(plan.Name, 1, 2), plan, PlanHash.Of(plan), round.State.Weights.Hash, round.Cohort);
-        return new JobTrainer.Train(offer, round, default) { Permit = _study.Permit };
+        var offer = _study.Offer(job, _models);
+        offer = offer with { Id = offer.Id with { Attempt = 2 } };
+        return new JobTrainer.Train(offer, MadeUpHub.Derive(offer), default) { Permit = _study.Permit };
     }
 }

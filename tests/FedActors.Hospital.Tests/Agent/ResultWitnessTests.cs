@@ -1,15 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
@@ -32,12 +28,7 @@ public sealed class ResultWitnessTests : IDisposable
 
     public ResultWitnessTests()
     {
-        var security = new SiteSecurity(_study.Keys[Hospitals[0]], _study.Roster, new MaskingPolicy(),
-            SecureRandomSource.Instance, Spool: null!, RequiresSecureSums: false);
-        var site = new HospitalSite(
-            Hospitals[0], Data: new MadeUpData(Hospitals[0]), security)
-        { Releases = _releases };
-        _machine = new HospitalMachine(site, new ModelCaches());
+        _machine = new HospitalMachine(_study.CreateSite() with { Releases = _releases }, new ModelCaches());
         _witness = new ResultWitness(_machine);
     }
 
@@ -124,14 +115,6 @@ public sealed class ResultWitnessTests : IDisposable
     }
 
     [Test]
-    public void With_plain_sums_a_hospital_signs_only_that_it_took_part()
-    {
-        RunJob(isSecure: false);
-
-        Assert.That(Ask(Offer(Records)).Verdict, Is.EqualTo(ResultVerdict.PlainSums));
-    }
-
-    [Test]
     public void Without_a_permit_or_without_room_in_its_record_a_hospital_signs_nothing([Values] bool hasPermit)
     {
         RunJob(hasPermit: hasPermit);
@@ -167,36 +150,35 @@ public sealed class ResultWitnessTests : IDisposable
         Assert.That(_releases.Entries, Has.Count.EqualTo(3));
     }
 
-    private void RunJob(bool isSecure = true, bool hasPermit = true, int missed = 0, int rounds = Rounds)
+    private void RunJob(bool hasPermit = true, int missed = 0, int rounds = Rounds)
     {
-        var plan = Scenario.Train("heparin.fit", isSecure, Rounds);
-        _run = new AnalysisRun(plan, TrainingRounds.Alone(plan));
+        _run = Plans.Small(Rounds, name: "fit").Within("heparin").Open();
         var state = _run.Start(GlobalModel.None);
         for (var number = 1; number <= rounds; number++)
         {
-            var id = new RoundId(plan.Name, number, 1);
+            var id = new RoundId(_run.Job.Name, number, 1);
             var round = _run.PlanRound(state, Hospitals);
             var update = new byte[round.Code.Bytes];
-            round.Code.Encode([.. Enumerable.Repeat(0.25, plan.UpdateLength)], weight: 1, update);
+            round.Code.Encode([.. Enumerable.Repeat(0.25, round.Code.Values)], weight: 1, update);
             var sum = round.Code.Decode(update, parties: 1)! with { Loss = 1.0 / number };
-            state = _run.Fold(round, sum);
-            _rounds.Add(FollowedRound.Describe(id, round, Hospitals, sum, state));
+            var next = _run.Fold(round, sum);
+            _rounds.Add(new FollowedRound(state.Hash, round.Describe(id, Hospitals, sum, next), next));
+            state = next;
             if (number == missed)
                 continue;
-            var offer = new RoundProtocol.RoundOffered(id, plan, PlanHash.Of(plan), default, Hospitals);
+            var offer = new RoundProtocol.RoundOffered(id, _run.Compiled, default, Hospitals);
             var request = new Request(offer, round, Peer.Parent, _machine.Site);
             _witness.RememberRelease(request with { Permit = hasPermit ? _study.Permit : null });
-            if (isSecure)
-                _witness.Follow(_rounds[^1]);
+            _witness.Follow(_rounds[^1]);
         }
     }
 
     private SigningProtocol.ResultOffered Offer(ImmutableArray<RoundRecord> records)
     {
         var last = _rounds[^1].Next;
-        var result = _run.Finish(last, records);
+        var result = _run.Finish(last, records, Hospitals);
         var id = new RoundId(_run.Job.Name, records.Length + 1, 1);
-        return new(id, [.. result.ToBytes()], ResultClaim.NameModel(last, result), records);
+        return new(id, [.. result.ToBytes()], result.Parameters, records);
     }
 
     private ResultAnswer Ask(SigningProtocol.ResultOffered offer)

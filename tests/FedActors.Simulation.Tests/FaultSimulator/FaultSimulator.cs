@@ -1,5 +1,4 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
@@ -121,8 +120,11 @@ internal sealed class FaultSimulator : IDisposable
     }
 
     /// <param name="job">Its name in the scenario.</param>
-    public SchedulerProtocol.Submit Sign(string job) =>
-        new(SignedJob.Sign(Studies[Scenario.ChooseStudy(job)].Hash, job, Researcher, _researcher), $"{job}.conf");
+    public SchedulerProtocol.Submit Sign(string job)
+    {
+        var compiled = Scenario.Jobs.Single(one => one.Terms.Name == job);
+        return new(SignedJob.Sign(Studies[compiled.Terms.Study].Hash, compiled, Researcher, _researcher), $"{job}.conf");
+    }
 
     public void StartLeader()
     {
@@ -165,7 +167,7 @@ internal sealed class FaultSimulator : IDisposable
         var spread = Time.Choose(0.001, 0.5, 4);
         var delay = TimeSpan.Zero;
         foreach (var job in Scenario.Jobs)
-            Time.After(delay += Time.UpTo(spread), () => _operator.Submit(job.Name));
+            Time.After(delay += Time.UpTo(spread), () => _operator.Submit(job.Terms.Name));
         for (var second = 0; second < FaultsEnd.TotalSeconds - 1; second++)
             Time.After(TimeSpan.FromSeconds(second) + Time.UpTo(1), Disturb);
     }
@@ -205,7 +207,7 @@ internal sealed class FaultSimulator : IDisposable
         {
             RunUntil(Time.Elapsed + TimeSpan.FromSeconds(16));
             _operator.Restore();
-            var open = Scenario.JobsInStudies.Select(job => job.Name).Except(Invariants.Ends.Keys);
+            var open = Scenario.Jobs.Select(job => job.Terms.FullName).Except(Invariants.Ends.Keys);
             Invariants.Require(Time.Elapsed < end, $"These jobs do not end: {string.Join(", ", open)}.");
         }
         while (Invariants.Ends.Count < Scenario.Jobs.Length);
@@ -214,26 +216,27 @@ internal sealed class FaultSimulator : IDisposable
     private void RepeatFailedJobs()
     {
         RunUntil(Time.Elapsed + TimeSpan.FromSeconds(30));
-        var unlucky = Scenario.JobsInStudies.Where(job => !IsFinal(Invariants.Ends[job.Name])).ToList();
+        var unlucky = Scenario.Jobs.Select(job => job.Terms).Where(job => !IsFinal(Invariants.Ends[job.FullName]));
         Invariants.Require(HasHadFaults || Invariants.Failures.All(IsAboutPolicy), "An attempt failed without a fault.");
-        foreach (var job in unlucky)
+        foreach (var job in unlucky.ToList())
         {
-            _operator.Submit(job.ShortName);
+            _operator.Submit(job.Name);
             FinishJobs();
-            var end = Invariants.Ends[job.Name];
+            var end = Invariants.Ends[job.FullName];
             // A renewed snapshot can end the earlier job for good, before it has a model.
-            var hasNoStart = end.Number == JobFaults.NoModelToStartFrom
-                && Invariants.Ends[job.StartFrom!].Number == StudyFaults.JobRunsOnce;
-            Invariants.Require(IsFinal(end)
-                || hasNoStart, $"Job {job.Name} fails again, without any fault: {end.Reason}");
+            var hasNoStart = end.Fault?.Number == JobFaults.NoModelToStartFrom
+                && Invariants.Ends[job.EarlierJob!].Fault?.Number == StudyFaults.JobRunsOnce;
+            Invariants.Require(
+                IsFinal(end) || hasNoStart, $"Job {job.FullName} fails again, without any fault: {end.Reason}");
         }
     }
 
     private static bool IsFinal(SchedulerEvent.JobEnded end) => end.Stage == JobStage.Done
-        || end.Number.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted, PrivacyFaults.GrantExhausted, StudyFaults.JobRunsOnce);
+        || end.Fault!.Number.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted,
+            PrivacyFaults.GrantExhausted, StudyFaults.JobRunsOnce);
 
-    private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) =>
-        failure.Dropped.Any(dropout => dropout.Number.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted));
+    private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) => failure.Dropped.Any(
+        dropout => dropout.Number == HospitalFaults.RoundsAbovePolicy || dropout.Number == PrivacyFaults.BudgetExhausted);
 
     // After faults, a hospital may have missed the end of a job. It then frees the job after a day of silence.
     private void CheckIdle()

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using FedActors.Analyses.Training;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Jobs;
@@ -40,13 +39,12 @@ public sealed class FaultSimulatorTests
     [Test]
     public void Short_jobs_finish_during_one_long_round_of_another_job()
     {
-        var network = Scenario.Train("network", secure: true, rounds: 1);
-        network = network with { Cohort = network.Cohort with { Deadline = TimeSpan.FromMinutes(15) } };
+        var network = Scenario.WithDeadline(Scenario.Train("network", rounds: 1), TimeSpan.FromMinutes(15));
 
         var run = Run(1, Calm with
         {
-            Jobs = [network, Scenario.Exact("table"), Scenario.Train("regression", secure: true)],
-            LongestWork = job => job.ShortName == "network" ? 600 : 1,
+            Jobs = [network, Scenario.Exact("table"), Scenario.Train("regression")],
+            LongestWork = job => job.Job.ShortName == "network" ? 600 : 1,
         });
 
         var ends = run.Invariants.Ends;
@@ -58,15 +56,14 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
-    public void A_program_that_waits_for_its_turn_longer_than_its_deadline_misses_no_round([Values] bool isSecure)
+    public void A_program_that_waits_for_its_turn_longer_than_its_deadline_misses_no_round()
     {
-        var slow = Scenario.Program("slow", secure: true);
-        slow = slow with { Cohort = slow.Cohort with { Deadline = TimeSpan.FromMinutes(5) } };
+        var slow = Scenario.WithDeadline(Scenario.Program("slow"), TimeSpan.FromMinutes(5));
 
         var run = Run(1, Calm with
         {
-            Jobs = [slow, Scenario.Program("quick", isSecure)],
-            LongestWork = job => job.ShortName == "slow" ? 200 : 1,
+            Jobs = [slow, Scenario.Program("quick")],
+            LongestWork = job => job.Job.ShortName == "slow" ? 200 : 1,
         });
 
         Assert.That(ListRounds(run, "quick").Select(round => round.Included.Length), Is.EqualTo((int[])[4, 4]));
@@ -78,17 +75,17 @@ public sealed class FaultSimulatorTests
     {
         var run = Run(1, Calm with { Jobs = [Scenario.Forbidden(Calm.Hospitals)] });
 
-        Assert.That(
-            run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Number, Is.EqualTo(HospitalFaults.RoundsAbovePolicy));
+        Assert.That(run.Invariants.Ends[Scenario.Qualify(Scenario.Refused)].Fault?.Number,
+            Is.EqualTo(HospitalFaults.RoundsAbovePolicy));
         Assert.That(run.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger.Spent.Epsilon), Is.All.Zero);
         Assert.That(run.Invariants.Failures, Has.Count.EqualTo(1));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
     }
 
     [Test]
-    public void A_hospital_that_refuses_a_job_is_asked_once_and_named_in_every_round([Values] bool isSecure)
+    public void A_hospital_that_refuses_a_job_is_asked_once_and_named_in_every_round()
     {
-        var job = Scenario.Noisy("long", isSecure, rounds: Scenario.MostRounds);
+        var job = Scenario.Noisy("long", rounds: Scenario.MostRounds);
         var lines = new List<string>();
 
         var run = Run(1, Calm with { Hospitals = Scenario.Name(5), Jobs = [job] }, lines.Add);
@@ -102,7 +99,7 @@ public sealed class FaultSimulatorTests
     [Test]
     public void Of_two_jobs_that_want_the_last_budget_one_finishes_and_the_other_costs_nothing([Range(1, 8)] int seed)
     {
-        JobPlan[] jobs = [Scenario.Noisy("one", secure: true), Scenario.Noisy("two", secure: true)];
+        CompiledJob[] jobs = [Scenario.Noisy("one"), Scenario.Noisy("two")];
 
         var run = Run((ulong)seed, Calm with { Jobs = [.. jobs], Budget = new PrivacyBudget(3, 1e-3) });
 
@@ -114,14 +111,13 @@ public sealed class FaultSimulatorTests
     [Test]
     public void A_job_that_has_paid_for_its_last_round_keeps_no_budget_from_another_job()
     {
-        var first = Scenario.Noisy("first", secure: true, rounds: 1);
-        first = first with { Privacy = first.Privacy with { Spare = 0 } };
+        var first = Scenario.Noisy("first", rounds: 1, spare: 0);
 
         var run = Run(1, Calm with
         {
-            Jobs = [first, Scenario.Noisy("second", secure: true)],
+            Jobs = [first, Scenario.Noisy("second")],
             Budget = new PrivacyBudget(4.5, 1e-3),
-            LongestWork = job => job.ShortName == "first" ? 9 : 1,
+            LongestWork = job => job.Job.ShortName == "first" ? 9 : 1,
         });
 
         Assert.That(run.Invariants.Failures, Is.Empty);
@@ -131,7 +127,7 @@ public sealed class FaultSimulatorTests
     public void More_jobs_than_may_run_at_once_all_finish()
     {
         var count = SchedulerMachine.MostRunning + 3;
-        var jobs = Enumerable.Range(1, count).Select(number => Scenario.Train($"job-{number}", false, rounds: 1));
+        var jobs = Enumerable.Range(1, count).Select(number => Scenario.Train($"job-{number}", rounds: 1));
 
         var run = Run(2, Calm with { Jobs = [.. jobs], LongestWork = _ => 8 });
 
@@ -142,8 +138,7 @@ public sealed class FaultSimulatorTests
     public void No_hospital_computes_or_pays_until_enough_officers_have_approved(
         [Values(WithoutNoise.SameHospitals, WithoutNoise.AnyHospitals)] WithoutNoise rule)
     {
-        var jobs = (JobPlan[])[Scenario.Exact("exact"),
-            Scenario.Noisy("noisy", secure: true).NeedingAll(Calm.Hospitals)];
+        CompiledJob[] jobs = [Scenario.Exact("exact"), Scenario.RequireAll(Scenario.Noisy("noisy"), Calm.Hospitals)];
 
         var run = Run(1, Calm with { Jobs = [.. jobs], LongestDecision = 600, WithoutNoise = rule });
 

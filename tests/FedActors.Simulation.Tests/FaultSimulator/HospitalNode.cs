@@ -1,5 +1,3 @@
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -9,6 +7,7 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
@@ -29,14 +28,12 @@ internal sealed class HospitalNode : Node
         Ledger = new SimulatedLedger(world, $"{id}");
         var random = new SeededSource(world.Time.DrawSeed());
         var masking = new MaskingPolicy(WithoutNoise: scenario.WithoutNoise);
-        var security = new SiteSecurity(
-            key, world.Identity.Roster, masking, random, new SimulatedSpool(world), RequiresSecureSums: false, agreements);
+        var security = new SiteSecurity(key, world.Identity.Roster, masking, random, new SimulatedSpool(world), agreements);
         Officer = new Officer(world, id);
-        _site = new HospitalSite(id, Data: new MadeUpData(id), security)
+        _site = new HospitalSite(id, new MadeUpData(id), security, Scenario.Analyse)
         {
-            Analyses = Scenario.Analyse,
             Releases = Releases,
-            Studies = new SiteStudies(Officer, new StudyReader(scenario.ReadJob, Scenario.Analyse), world.Time),
+            Studies = new SiteStudies(Officer, new StudyReader(Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
         };
@@ -118,7 +115,7 @@ internal sealed class HospitalNode : Node
                     World.Send(actor, actor.Find(upload.To)!, chunk, actor);
                 break;
             case HospitalMachine.DeleteMasked delete:
-                _site.Security!.Spool.Remove(delete.Session);
+                _site.Security.Spool.Remove(delete.Session);
                 break;
             case HospitalMachine.StartInbox start:
                 actor.Adopt(start.Child, new Inbox(this, actor));
@@ -146,7 +143,7 @@ internal sealed class HospitalNode : Node
         PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
         MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
         MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
-        AssumedColluders: 1, SecureAggregationRequired: false);
+        AssumedColluders: 1);
 
     // The ledger is charged when the work begins. The answer comes later, if the node still lives.
     private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)
@@ -154,7 +151,7 @@ internal sealed class HospitalNode : Node
         private readonly JobTrainer _trainer = new(hospital._site, _ => { });
         private JobTrainer.Train? _task;
 
-        public bool RunsProgram => _task?.Offer is { AsksOnly: false, Plan.Model.Kind: ModelKind.External };
+        public bool RunsProgram => _task is { Offer.AsksOnly: false, Round.Run.Limits.RunsProgram: true };
 
         protected override void Receive(object message, Mailbox? sender)
         {
@@ -172,7 +169,7 @@ internal sealed class HospitalNode : Node
             Invariants.Require(charges == 0 || !task.Offer.AsksOnly, $"{hospital} paid for a question.");
             if (result is JobTrainer.Trained trained)
                 hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
-            var longest = result is JobTrainer.Trained ? hospital.World.Scenario.LongestWork(task.Offer.Plan) : 0.1;
+            var longest = result is JobTrainer.Trained ? hospital.World.Scenario.LongestWork(task.Round.Run) : 0.1;
             Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
             {
                 _task = null;

@@ -60,7 +60,7 @@ internal sealed class HubNode : Node, IHospitalView
     {
         Epoch = ++world.Database.Epoch;
         Blobs = new BlobStore(this);
-        _context = new HubContext(this, Models, world.Identity) { Analyses = Scenario.Analyse };
+        _context = new HubContext(this, Models, world.Identity, Scenario.Analyse);
     }
 
     public int Epoch { get; }
@@ -114,9 +114,6 @@ internal sealed class HubNode : Node, IHospitalView
                 var attempt = SupervisorMachine.NameJournal(start.Id);
                 StartChild(actor, start, () => new SupervisorMachine(start.Id, start.Rules, _context), attempt);
                 break;
-            case StartPlainAggregator start:
-                StartChild(actor, start, () => new PlainSumMachine(_context), journal: null);
-                break;
             case StartAggregator start:
                 StartChild(actor, start, () => new SecureSumMachine(_context), journal: null).Post(start.Task, actor);
                 break;
@@ -130,7 +127,7 @@ internal sealed class HubNode : Node, IHospitalView
 
     protected override SimulatedActor CreateRoot() => new(
         this, "scheduler", parent: null,
-        () => new SchedulerMachine(_context, World.Scenario.ReadJob),
+        () => new SchedulerMachine(_context),
         World.Database.Open("scheduler"));
 
     protected override void Restart() => World.Time.After(World.Time.UpTo(4), () =>

@@ -1,13 +1,9 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
-using FedActors.Data.Queries;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
@@ -17,6 +13,7 @@ using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -86,10 +83,11 @@ internal sealed class Invariants(FaultSimulator world)
     /// <param name="charges">How many charges the ledger has stored for it.</param>
     public void CheckUpdate(HospitalNode hospital, JobTrainer.Train task, byte[] update, int charges)
     {
-        var (id, plan) = (task.Offer.Id, task.Offer.Plan);
-        var price = plan.Privacy.Mode == PrivacyMode.Off ? 0 : 1;
+        var id = task.Offer.Id;
+        var job = task.Round.Run.Job;
+        var price = job.HasNoise ? 1 : 0;
         Require(charges == price, $"Invariant 3: {hospital} made an update for {id} with {charges} charges.");
-        Require(plan.ShortName != Scenario.Refused, $"{hospital} paid for a job that a required hospital refuses.");
+        Require(job.ShortName != Scenario.Refused, $"{hospital} paid for a job that a required hospital refuses.");
         CheckPermit(hospital, task);
         if (id.Round > 1)
         {
@@ -114,7 +112,8 @@ internal sealed class Invariants(FaultSimulator world)
                 break;
             case FederationEvent.AttemptFailed failed:
                 Failures.Add(failed);
-                Require(!failed.Number.IsAnyOf(SumFaults.SecaggLedgerBehind, JobFaults.JobFailed, FileFaults.BlobDamaged), $"{failed.Id} failed for a false reason: {failed.Reason}");
+                Require(!failed.Number.IsAnyOf(SumFaults.SecaggLedgerBehind, JobFaults.JobFailed, FileFaults.BlobDamaged),
+                    $"{failed.Id} failed for a false reason: {failed.Reason}");
                 CheckDropouts(failed.Dropped);
                 break;
             case FederationEvent.ResultSigned { Evidence: var evidence }:
@@ -189,7 +188,7 @@ internal sealed class Invariants(FaultSimulator world)
     /// <summary>A message is about to leave a hospital.</summary>
     public void CheckHospitalMessage(IWireMessage message, HospitalNode hospital)
     {
-        var isRelease = message is Masked or MaskedChunk or RoundProtocol.UpdateChunk;
+        var isRelease = message is Masked or MaskedChunk;
         Require(!isRelease || !hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
         if (FindReleasingJob(message) is { } job)
             CheckApproval(hospital, job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
@@ -214,7 +213,6 @@ internal sealed class Invariants(FaultSimulator world)
 
     private bool IsRecorded(IWireMessage message, HospitalNode hospital) => message switch
     {
-        RoundProtocol.UpdateChunk chunk => CountRecorded(hospital, chunk.Id) > 0,
         Masked masked => CountRecorded(hospital, _sessions[masked.Session]) > 0,
         SigningProtocol.ResultAnswered { Answer.Verdict: not ResultVerdict.Unsigned } signed =>
             ListRecorded(hospital, signed.Id.Job).Any(entry => entry.Kind == ReleaseKind.Signature),
@@ -229,7 +227,6 @@ internal sealed class Invariants(FaultSimulator world)
 
     private string? FindReleasingJob(IWireMessage message) => message switch
     {
-        RoundProtocol.UpdateChunk chunk => chunk.Id.Job,
         MaskedChunk chunk => _sessions[chunk.Session].Job,
         Masked or UnmaskResponse => _sessions[((FromHospital)message).Session].Job,
         _ => null,
@@ -240,7 +237,7 @@ internal sealed class Invariants(FaultSimulator world)
     {
         var job = task.Offer.Id.Job;
         Require(task.Permit?.Job.IsGenuine(world.Identity.Roster) == true
-            && task.Permit.Job.Text == task.Offer.Plan.ShortName,
+            && task.Permit.Job.Job.Identity == task.Offer.Job.Identity,
             $"Invariant 10: {hospital} computes {job}, which nobody has signed.");
         _snapshots.TryAdd((job, hospital.Id), task.Permit.Snapshot);
         Require(hospital.Officer.Events.OfType<StudyEvent.JobBegun>().Count(begun => begun.Job == job) == 1,
@@ -250,7 +247,7 @@ internal sealed class Invariants(FaultSimulator world)
     /// <param name="book">The entries that the hospital's agent could know.</param>
     private void CheckApproval(HospitalNode hospital, string job, List<StudyEvent> book)
     {
-        var plan = world.Scenario.JobsInStudies.Single(one => one.Name == job);
+        var plan = FindTerms(job);
         var decision = book.LastOrDefault(entry =>
             (entry as StudyEvent.StudyApproved)?.Study == plan.Study
                 || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
@@ -261,11 +258,13 @@ internal sealed class Invariants(FaultSimulator world)
         var decided = book.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
         var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
             .Where(world.Scenario.IsUnplanned);
-        var withoutNoise = world.Scenario.JobsInStudies.Where(one => one.Study == plan.Study
-            && one.Privacy.Mode == PrivacyMode.Off);
-        Require(withoutNoise.IntersectBy(unasked, one => one.Name).Count() <= world.Scenario.Allowance,
+        var withoutNoise = unasked.Distinct()
+            .Where(name => FindTerms(name).Study == plan.Study && !world.Scenario.Open(name).Job.HasNoise);
+        Require(withoutNoise.Count() <= world.Scenario.Allowance,
             $"Invariant 10: {hospital} answers more unplanned jobs than its officer has allowed.");
     }
+
+    private JobTerms FindTerms(string job) => world.Scenario.Jobs.Single(one => one.Terms.FullName == job).Terms;
 
     private RoundId FindAttempt(RoundSpec spec)
     {
@@ -323,7 +322,7 @@ internal sealed class Invariants(FaultSimulator world)
 
     private void CheckStart(string job, Journal journal)
     {
-        var end = Ends[world.Scenario.JobsInStudies.Single(plan => plan.Name == job).StartFrom!];
+        var end = Ends[FindTerms(job).EarlierJob!];
         var submitted = journal.Events.OfType<SchedulerEvent.JobSubmitted>().Last(e => e.Job == job);
         Require(end.Stage == JobStage.Done || submitted.At >= end.At, $"Job {job} starts unasked from an unfinished model.");
     }
@@ -331,49 +330,52 @@ internal sealed class Invariants(FaultSimulator world)
     private void CheckEnd(SchedulerEvent.JobEnded ended, Journal journal)
     {
         Ends.Add(ended.Job, ended);
-        var plan = world.Scenario.JobsInStudies.Single(job => job.Name == ended.Job);
+        var run = world.Scenario.Open(ended.Job);
         var isTrue = ended.Stage switch
         {
-            JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == Scenario.Analyse(plan).Limits.MostRounds,
+            JobStage.Done => _committed.GetValueOrDefault(ended.Job)?.Count == run.Limits.MostRounds,
             JobStage.Aborted => journal.Events.LastOrDefault(@event =>
                 (@event as SchedulerEvent.AbortAsked)?.Job == ended.Job
                 || (@event as SchedulerEvent.JobSubmitted)?.Job == ended.Job) is SchedulerEvent.AbortAsked,
-            _ => IsTrueReason(ended, plan),
+            _ => IsTrueReason(ended.Fault!.Number, run.Job),
         };
         Require(isTrue, $"Job {ended.Job} is {ended.Stage} for a false reason: {ended.Reason}");
         if (ended.Stage == JobStage.Done)
             _results[ended.Job] = ended.Result!.Value;
     }
 
-    private bool IsTrueReason(SchedulerEvent.JobEnded ended, JobPlan plan)
+    private bool IsTrueReason(FaultNumber reason, JobContext job)
     {
         var ledgers = world.Hospitals.Values.Select(hospital => hospital.Ledger.Ledger);
-        var decisions = world.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events);
-        return ended.Number switch
-        {
-            HospitalFaults.RoundsAbovePolicy => plan.ShortName == Scenario.Refused,
-            PrivacyFaults.BudgetExhausted =>
-                ledgers.Any(ledger => ledger.Spent.Epsilon + plan.Privacy.Epsilon > world.Scenario.Budget.Epsilon),
-            PrivacyFaults.GrantExhausted =>
-                ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == plan.Name && grant.Left == 0)),
-            StudyFaults.ApprovalRefused => decisions.OfType<StudyEvent.StudyRefused>().Any(e => e.Study == plan.Study),
-            StudyFaults.JobRunsOnce => world.Hospitals.Values.Any(hospital => hospital.Officer.Events
-                .OfType<StudyEvent.StudyApproved>().Where(e => e.Study == plan.Study).DistinctBy(e => e.Snapshot)
-                    .Count() > 1),
-            JobFaults.NoModelToStartFrom => Ends.GetValueOrDefault(plan.StartFrom!)?.Stage != JobStage.Done,
-            HubFaults.TooFewHospitals or HubFaults.HospitalRequired or SumFaults.SecaggTooFew
-                or SumFaults.SecaggNotEnoughSignatures or SumFaults.SecaggLedgerConflict
-                or SumFaults.SecaggModelChainBroken or StudyFaults.LedgerUnavailable
-                or HospitalFaults.PolicyUnusable or HospitalFaults.StudyBookUnusable or JobFaults.SignerUnknown
-                or JobFaults.ApprovalPending => world.HasHadFaults,
-            _ => false,
-        };
+        var books = world.Hospitals.Values.Select(hospital => hospital.Officer.Events);
+        var study = job.Terms.Study;
+        if (reason == HospitalFaults.RoundsAbovePolicy)
+            return job.ShortName == Scenario.Refused;
+        if (reason == PrivacyFaults.BudgetExhausted)
+            return ledgers.Any(ledger => ledger.Spent.Epsilon + job.Privacy.Epsilon > world.Scenario.Budget.Epsilon);
+        if (reason == PrivacyFaults.GrantExhausted)
+            return ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == job.Name && grant.Left == 0));
+        if (reason == StudyFaults.ApprovalRefused)
+            return books.Any(book => book.OfType<StudyEvent.StudyRefused>().Any(refused => refused.Study == study));
+        if (reason == StudyFaults.JobRunsOnce)
+            return books.Any(book => CountSnapshots(book, study) > 1);
+        if (reason == JobFaults.NoModelToStartFrom)
+            return Ends.GetValueOrDefault(job.Terms.EarlierJob!)?.Stage != JobStage.Done;
+
+        return world.HasHadFaults && reason.IsAnyOf(
+            HubFaults.TooFewHospitals, HubFaults.HospitalRequired, SumFaults.SecaggTooFew,
+            SumFaults.SecaggNotEnoughSignatures, SumFaults.SecaggLedgerConflict, SumFaults.SecaggModelChainBroken,
+            StudyFaults.LedgerUnavailable, HospitalFaults.PolicyUnusable, HospitalFaults.StudyBookUnusable,
+            JobFaults.SignerUnknown, JobFaults.ApprovalPending);
     }
+
+    private static int CountSnapshots(List<StudyEvent> book, string study) => book.OfType<StudyEvent.StudyApproved>()
+        .Where(approval => approval.Study == study).DistinctBy(approval => approval.Snapshot).Count();
 
     /// <summary>A clear update, or a sum of such updates.</summary>
     private sealed record Update(RoundTask Round, byte[] Bytes)
     {
-        public Digest Training => RoundCode.NameTraining(PlanHash.Of(Round.Run.Job));
+        public Digest Training => Round.Run.Hash;
 
         public Update Add(Update other)
         {

@@ -1,3 +1,4 @@
+using FedActors.Protocol.Machines;
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>One process. It loses its memory when it is killed, and starts again from its disk.</summary>

@@ -19,7 +19,7 @@ internal sealed class Operator(FaultSimulator world)
     /// <summary>Pauses or aborts a job, or suspends a hospital. <see cref="Restore"/> undoes this.</summary>
     public void Disturb()
     {
-        var name = world.Time.Choose(world.Scenario.Jobs).Name;
+        var name = world.Time.Choose(world.Scenario.Jobs).Terms.Name;
         var job = Scenario.Qualify(name);
         var hospital = $"{world.Time.Choose(world.Scenario.Hospitals)}";
         Command(world.Time.Choose<object>(
@@ -42,8 +42,8 @@ internal sealed class Operator(FaultSimulator world)
     {
         foreach (var hospital in world.Scenario.Hospitals)
             Command(new SchedulerProtocol.Suspend($"{hospital}", null));
-        foreach (var job in world.Scenario.JobsInStudies)
-            Command(new SchedulerProtocol.Resume(job.Name));
+        foreach (var job in world.Scenario.Jobs)
+            Command(new SchedulerProtocol.Resume(job.Terms.FullName));
         foreach (var hospital in world.Hospitals.Values)
             hospital.Officer.Restore();
     }

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Training;
-using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -32,14 +30,15 @@ internal sealed record FaultRates(
 
 /// <summary>The federation, the jobs and the faults of one run.</summary>
 /// <param name="Jobs">In the order of their submission.</param>
-internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableArray<JobPlan> Jobs, FaultRates Faults)
+internal sealed record Scenario(
+    ImmutableArray<HospitalId> Hospitals, ImmutableArray<CompiledJob> Jobs, FaultRates Faults)
 {
     /// <summary>The job with this name breaks the policy of the first hospital, and needs that hospital.</summary>
     public const string Refused = "refused";
 
     public const int MostRounds = 20;
 
-    private const string Dataset = "patients";
+    private const string Dataset = "small";
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
 
@@ -54,21 +53,17 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
     /// <summary>The longest time that a data officer needs for a decision, in seconds.</summary>
     public double LongestDecision { get; init; }
 
-    /// <summary>The jobs as the nodes know them.</summary>
-    public IEnumerable<JobPlan> JobsInStudies => Jobs.Select(job => job.Within(ChooseStudy(job.Name)));
-
     /// <summary>Each job with noise costs an epsilon of 2.</summary>
     public PrivacyBudget Budget { get; init; } = new(10, 1e-3);
 
     /// <summary>The longest time of one round's work at a hospital, in seconds. Each round takes at least half.</summary>
-    public Func<JobPlan, double> LongestWork { get; init; } = plan => plan.Model.Kind == ModelKind.External ? 8 : 0.6;
+    public Func<AnalysisRun, double> LongestWork { get; init; } = run => run.Limits.RunsProgram ? 8 : 0.6;
 
-    public static ImmutableArray<HospitalId> Name(int hospitals) =>
-        [.. Enumerable.Range(1, hospitals).Select(number => new HospitalId($"h{number}"))];
+    public static ImmutableArray<HospitalId> Name(int hospitals) => MadeUpStudy.NameHospitals(hospitals);
 
     /// <summary>Two studies run side by side.</summary>
     public static string ChooseStudy(string job) =>
-        job is "exact" or "plain" or "own-noise" or "program-2" ? "other" : "main";
+        job is "exact" or "second" or "own-noise" or "program-2" ? "other" : "main";
 
     /// <summary>A job's name at the nodes.</summary>
     public static string Qualify(string job) => $"{ChooseStudy(job)}.{job}";
@@ -76,81 +71,74 @@ internal sealed record Scenario(ImmutableArray<HospitalId> Hospitals, ImmutableA
     /// <param name="job">A job's name at the nodes.</param>
     public bool IsUnplanned(string job) => Unplanned.Select(Qualify).Contains(job);
 
-    /// <summary>Stands for the reader of job files. A job's text is its name.</summary>
-    public JobPlan ReadJob(string text, string where) => Jobs.Single(job => job.Name == text);
+    /// <param name="job">A job's name at the nodes.</param>
+    public AnalysisRun Open(string job) => AnalysisRun.Open(Jobs.Single(one => one.Terms.FullName == job), Analyse);
 
     public IEnumerable<StudyPlan> PlanStudies() =>
         from job in Jobs
-        group job.Name by ChooseStudy(job.Name) into study
+        group job by job.Terms.Study into study
         select new StudyPlan(
             study.Key, "A test.", "", DateOnly.MaxValue, [FaultSimulator.Researcher], Hospitals, Dataset,
-            ["*"], [.. study.Except(Unplanned)], new PrivacyBudget(100, 0.1));
+            ["*"], [.. study.Where(job => !Unplanned.Contains(job.Terms.Name))], new PrivacyBudget(100, 0.1));
 
     public static Scenario Draw(Timeline time)
     {
         var hospitals = Name(time.Choose(4, 4, 5));
-        List<JobPlan> jobs = [Train("first", secure: true)];
+        List<CompiledJob> jobs = [Train("first")];
         if (time.Chance(0.3))
-            jobs.Add(Train("continued", secure: true) with { StartFrom = "first" });
+            jobs.Add(Plan("continued", rounds: 3).StartingFrom("first").Compile());
         if (time.Chance(0.4))
-            jobs.Add(Train("plain", secure: false));
+            jobs.Add(Train("second"));
         if (time.Chance(0.5))
             jobs.Add(Exact("exact"));
         if (time.Chance(0.5))
-            jobs.AddRange(Noisy("shared-noise", secure: true), Noisy("own-noise", time.Chance(0.7)));
+            jobs.AddRange(Noisy("shared-noise"), Noisy("own-noise"));
         if (time.Chance(0.25))
             jobs.Add(Forbidden(hospitals));
         if (time.Chance(0.3))
-            jobs.AddRange(Program("program-1", time.Chance(0.5)), Program("program-2", true), Program("program-3", false));
+            jobs.AddRange(Program("program-1"), Program("program-2"), Program("program-3"));
         if (jobs.Count < 3)
-            jobs.Add(Train("all", secure: true).NeedingAll(hospitals));
+            jobs.Add(RequireAll(Train("all"), hospitals));
         return new Scenario(hospitals, [.. jobs], time.Chance(0.08) ? FaultRates.None : FaultRates.Draw(time))
         {
             WithoutNoise = time.Choose(WithoutNoise.AnyHospitals, WithoutNoise.SameHospitals),
             Budget = new PrivacyBudget(time.Choose(3, 10, 10), 1e-3),
-            Unplanned = [.. jobs.Select(job => job.Name).Where(_ => time.Chance(0.25))],
+            Unplanned = [.. jobs.Select(job => job.Terms.Name).Where(_ => time.Chance(0.25))],
             Allowance = time.Choose(0, 0, 1),
             LongestDecision = time.Choose(0, 2, 12),
         };
     }
 
-    public static JobPlan Train(string name, bool secure, int rounds = 3)
+    public static CompiledJob Train(string name, int rounds = 3) => Plan(name, rounds).Compile();
+
+    public static CompiledJob Exact(string name)
     {
-        var plan = Plans.Small(rounds, deadline: Deadline, secure: secure, attempts: 3) with
-        {
-            Name = name,
-            Dataset = Dataset,
-        };
-        var inputs = plan.Model.Features.Select(column =>
-            new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
-        return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
+        var settings = new JobSettings { Analysis = new OlderThanMean().Name, Dataset = Dataset };
+        return new JobContext(Plan(name, rounds: 1).Terms, settings).Compile();
     }
 
-    public static JobPlan Exact(string name) => Train(name, secure: true).ForSum(2) with
+    public static CompiledJob Noisy(string name, int rounds = 3, double spare = 2)
     {
-        Analysis = "describe",
-        Model = new ModelPlan(ModelKind.None, []) { Outcome = OutcomeKind.Nothing },
-    };
-
-    public static JobPlan Noisy(string name, bool secure, int rounds = 3)
-    {
-        var plan = Train(name, secure, rounds);
         var mode = name == "shared-noise" ? PrivacyMode.PatientDistributed : PrivacyMode.PatientLocal;
-        return plan with
-        {
-            Training = plan.Training with { LocalSteps = 1 },
-            Privacy = new PrivacyPlan(mode, Epsilon: 2, Delta: 1e-5, Spare: 2, MinimumSurvivors: 3),
-        };
+        var privacy = new PrivacyPlan(mode, Epsilon: 2, Delta: 1e-5, Spare: spare, MinimumSurvivors: 3);
+        return Plan(name, rounds).With(privacy).WithTraining(training => training with { LocalSteps = 1 }).Compile();
     }
 
-    public static JobPlan Forbidden(ImmutableArray<HospitalId> hospitals) =>
-        Noisy(Refused, secure: true, rounds: MostRounds).NeedingAll(hospitals);
+    public static CompiledJob Forbidden(ImmutableArray<HospitalId> hospitals) =>
+        RequireAll(Noisy(Refused, MostRounds), hospitals);
 
-    public static JobPlan Program(string name, bool secure) => Train(name, secure, rounds: 2) with
-    {
-        Model = new ModelPlan(ModelKind.External, []) { Trainer = "own", Tensors = ["weight 5"] },
-    };
+    public static CompiledJob Program(string name) => Plan(name, rounds: 2).ForProgram("own", "weight 5")
+        .WithModel(model => model with { Sha256 = $"{Digest.Of("program"u8)}" }).Compile();
 
-    public static IAnalysis Analyse(JobPlan job) =>
-        job.Analysis == JobPlan.Train ? TrainingRounds.Alone(job) : new OlderThanMean(job);
+    public static CompiledJob RequireAll(CompiledJob job, ImmutableArray<HospitalId> hospitals) =>
+        job with { Terms = job.Terms with { Cohort = job.Terms.Cohort.NeedingAll(hospitals) } };
+
+    public static CompiledJob WithDeadline(CompiledJob job, TimeSpan deadline) =>
+        job with { Terms = job.Terms with { Cohort = job.Terms.Cohort with { Deadline = deadline } } };
+
+    public static IAnalysis Analyse(JobContext job) =>
+        job.Settings.Analysis == TrainKind.Key ? Plans.OnlyTraining(job) : new OlderThanMean().Create(job);
+
+    private static SmallJob Plan(string name, int rounds) =>
+        Plans.Small(rounds, deadline: Deadline, attempts: 3, name: name).Within(ChooseStudy(name));
 }

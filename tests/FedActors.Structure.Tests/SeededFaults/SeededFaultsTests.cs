@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.Loader;
-using FedActors.Analyses.Training;
-using FedActors.Protocol.Identity;
 using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using NUnit.Framework.Api;
 using NUnit.Framework.Interfaces;

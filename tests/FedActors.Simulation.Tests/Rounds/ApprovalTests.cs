@@ -1,0 +1,394 @@
+using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Faults;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using Microsoft.Extensions.Time.Testing;
+using static FedActors.Protocol.Messages.StudyProtocol;
+
+namespace FedActors.Simulation.Tests.Rounds;
+
+/// <summary>What a hospital answers. The test plays the hub, which may relay and offer anything.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ApprovalTests : IDisposable
+{
+    private const string Describe = "analysis = describe";
+
+    private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"),
+        new("rome")];
+    private static readonly Digest Rows = Digest.Of("rows"u8);
+
+    private readonly Dictionary<string, SiteKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
+        .ToDictionary(name => name, _ => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true));
+
+    private readonly StudyReader _reader = new(AnalysisCatalog.BuiltIn.Create);
+    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly MemoryBook _book = new();
+    private readonly SignedStudy _study;
+    private ImmutableArray<Person> _people;
+    private WithoutNoise _rule = WithoutNoise.AnyHospitals;
+
+    public ApprovalTests()
+    {
+        _people = [Admit("rita", Role.Researcher), Admit("sam", Role.Researcher), Admit("olga", Role.Operator)];
+        var plan = new StudyPlan(
+            "trial", "A test.", "", new DateOnly(2027, 12, 31), ["rita"], Hospitals, "ward", ["x", "y"],
+            [Write("planned", Describe)], new PrivacyBudget(2, 1e-5));
+        _study = SignedStudy.Sign(default, plan, "rita", _keys["rita"]);
+
+        Person Admit(string name, Role role) => new(name, role, _keys[name].Public);
+    }
+
+    private HospitalSite Site
+    {
+        get
+        {
+            var roster = new Roster(
+                _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)])
+            { People = _people };
+            var security = new SiteSecurity(_keys["berlin"], roster, new MaskingPolicy(WithoutNoise: _rule),
+                SecureRandomSource.Instance, new MemorySpool());
+            return new HospitalSite(Hospitals[0], Data: null!, security, AnalysisCatalog.BuiltIn.Create)
+            {
+                Studies = new(_book, _reader, _clock),
+            };
+        }
+    }
+
+    private StudyJudge Judge => new(_reader, _book.Read(), Site.GatherFacts());
+
+    public void Dispose()
+    {
+        foreach (var key in _keys.Values)
+            key.Dispose();
+    }
+
+    [Test]
+    public void A_planned_job_waits_for_the_officer_runs_after_the_approval_and_stops_with_the_withdrawal()
+    {
+        Relay(new StudyRelayed(_study));
+        var offer = Submit("planned", Describe);
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(JobFaults.ApprovalPending));
+
+        Approve();
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+
+        _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "The vote has expired."));
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Withdrawn));
+    }
+
+    [Test]
+    public void Nothing_leaves_after_the_last_day()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        _clock.SetUtcNow(new DateTimeOffset(2027, 12, 31, 23, 59, 59, TimeSpan.Zero));
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+
+        _clock.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(StudyFaults.StudyEnded));
+    }
+
+    [Test]
+    public void A_hub_cannot_invent_or_alter_a_study()
+    {
+        SignedStudy[] forged =
+        [
+            _study with { Plan = _study.Plan with { Columns = ["*"] } },
+            _study with { Plan = _study.Plan with { People = ["rita", "sam"] } },
+            _study with { Plan = _study.Plan with { Ends = DateOnly.MaxValue } },
+            _study with { Plan = _study.Plan with { Budget = new PrivacyBudget(8, 1e-5) } },
+            _study with { Plan = _study.Plan with { Jobs = [Write("planned", $"{Describe}, where = \"x > 8\"")] } },
+            SignedStudy.Sign(default, _study.Plan, "rita", _keys["hub"]),
+            SignedStudy.Sign(default, _study.Plan with { People = ["olga"] }, "olga", _keys["olga"]),
+            SignedStudy.Sign(Digest.Of("another federation"u8), _study.Plan, "rita", _keys["rita"]),
+        ];
+
+        Assert.That(forged.Select(study => Relay(new StudyRelayed(study))), Is.All.EqualTo(JobFaults.SignerUnknown));
+        Assert.That(_book.Events, Is.Empty);
+    }
+
+    [Test]
+    public void A_hub_cannot_invent_or_alter_a_job()
+    {
+        Approve();
+        var job = Write("planned", Describe);
+        var signed = SignedJob.Sign(_study.Hash, job, "rita", _keys["rita"]);
+
+        Assert.That(Relay(new JobRelayed(signed with { Job = Write("planned", $"{Describe}, seed = 2") })), Is.EqualTo(JobFaults.SignerUnknown));
+        Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, job, "rita", _keys["hub"]))),
+            Is.EqualTo(JobFaults.SignerUnknown));
+        // The study has planned this job, but nobody has asked to run it.
+        Assert.That(Judge.Judge(Offer(job)).Verdict, Is.EqualTo(Verdict.Unknown));
+    }
+
+    [Test]
+    public void A_hub_cannot_put_other_settings_under_the_terms_of_an_approved_job()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        var swapped = offer.Job with { Settings = Write("planned", $"{Describe}, where = \"x > 8\"").Settings };
+
+        Assert.That(Judge.Judge(offer with { Job = swapped }).Number, Is.EqualTo(JobFaults.OfferNotSigned));
+    }
+
+    [TestCase("where = \"x > 8\"")]
+    [TestCase("minimum-count = 1")]
+    [TestCase("cohort.minimum = 4")]
+    public void A_hub_cannot_offer_another_plan_under_the_name_of_an_approved_job(string change)
+    {
+        Approve();
+        Submit("planned", Describe);
+
+        Assert.That(Judge.Judge(Offer(Write("planned", $"{Describe}, {change}"))).Number,
+            Is.EqualTo(JobFaults.OfferNotSigned));
+    }
+
+    [Test]
+    public void A_hub_cannot_add_a_hospital_to_a_sum_and_the_stricter_rule_lets_it_leave_none_out()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        var fewer = offer with { Cohort = Hospitals[..3] };
+
+        Assert.That(Judge.Judge(offer with { Cohort = Hospitals.Add(new("zurich")) }).Number,
+            Is.EqualTo(JobFaults.OfferNotSigned));
+        Assert.That(Judge.Judge(fewer).Verdict, Is.EqualTo(Verdict.Approved));
+        _rule = WithoutNoise.SameHospitals;
+        Assert.That(Judge.Judge(fewer).Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void Audit_3_only_the_people_of_a_study_can_ask_and_only_while_they_are_members()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        var ofSam = SignedJob.Sign(_study.Hash, Write("other", Describe), "sam", _keys["sam"]);
+        Assert.That(Relay(new JobRelayed(ofSam)), Is.EqualTo(JobFaults.NotInStudy));
+
+        _people = _people.RemoveAll(person => person.Name == "rita");
+
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(JobFaults.SignerUnknown));
+    }
+
+    [Test]
+    public void Audit_3_useless_jobs_with_noise_spend_at_most_the_budget_of_their_study()
+    {
+        const string Noise = "privacy { mode = patient-local, epsilon = 1.7, delta = 1e-6 }";
+        Approve();
+        var first = Submit("first", Noise);
+        var second = Submit("second", Noise);
+
+        Begin(first);
+
+        Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.StudyBudgetSpent));
+    }
+
+    [Test]
+    public void Audit_1_a_job_reads_only_the_columns_of_its_study()
+    {
+        Approve();
+        var job = SignedJob.Sign(
+            _study.Hash, Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"), "rita", _keys["rita"]);
+
+        Assert.That(Relay(new JobRelayed(job)), Is.EqualTo(JobFaults.JobBeyondStudy));
+    }
+
+    [Test]
+    public void Audit_4_a_job_that_has_begun_gets_neither_other_patients_nor_other_settings()
+    {
+        Approve();
+        var offer = Submit("planned", Describe);
+        Begin(offer);
+        var swapped = SignedJob.Sign(
+            _study.Hash, Write("planned", $"{Describe}, where = \"x > 1\""), "rita", _keys["rita"]);
+        Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(StudyFaults.JobRunsOnce));
+
+        Approve(snapshot: Digest.Of("one more patient"u8));
+
+        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
+    }
+
+    [Test]
+    public void Audit_5_the_second_job_of_a_difference_waits_for_the_officer()
+    {
+        Approve();
+        Begin(Submit("planned", Describe));
+
+        var second = Submit("all-but-one", $"{Describe}, where = \"x < 10\"");
+        Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.ApprovalPending));
+
+        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.all-but-one", "officer", IsApproved: true, ""));
+        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void An_allowance_of_one_unplanned_job_lets_only_the_first_one_run()
+    {
+        Approve(unplannedJobs: 1);
+        var first = Submit("first", Describe);
+        var second = Submit("second", Describe);
+        var planned = Submit("planned", Describe);
+
+        Begin(first);
+
+        Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [TestCase("formula = \"x ~ 1\"", Verdict.Approved)]
+    [TestCase("formula = \"x ~ 1\", by-hospital = on", Verdict.Pending)]
+    [TestCase("formula = \"I(x / 10) ~ 1\"", Verdict.Pending)]
+    public void An_allowance_covers_no_arithmetic_and_no_figures_of_single_hospitals(string keys, Verdict verdict)
+    {
+        Approve(unplannedJobs: 1);
+
+        var offer = Submit(Compile($$"""
+            job { name = other, analysis = regression, family = gaussian, {{keys}}
+              dataset = ward, {{SmallFederation.Dictionary}} }
+            """));
+
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
+    }
+
+    [TestCase("", Verdict.Pending)]
+    [TestCase("training.algorithm = newton", Verdict.Approved)]
+    public void An_allowance_covers_no_training_by_gradient_steps(string keys, Verdict verdict)
+    {
+        Approve(unplannedJobs: 1);
+
+        var offer = Submit("other", keys);
+
+        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
+    }
+
+    [TestCase("", "FA-6044")]
+    [TestCase("training.algorithm = newton", null)]
+    [TestCase("privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }", null)]
+    public void An_officers_approval_does_not_lift_the_policys_refusal_of_training_without_noise(
+        string keys, string? refusal)
+    {
+        Approve();
+        var offer = Submit("other", keys);
+        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.other", "officer", IsApproved: true, ""));
+
+        var facts = (Site with { Updates = PolicyFile.DefaultUpdates }).GatherFacts();
+
+        Assert.That(new StudyJudge(_reader, _book.Read(), facts).Judge(offer).Number?.Code(), Is.EqualTo(refusal));
+    }
+
+    [Test]
+    public void After_a_restore_a_job_needs_the_ledger_the_study_and_its_own_approval()
+    {
+        Approve(unplannedJobs: 5);
+        var done = Submit("done", Describe);
+        var begun = Submit("begun", Describe);
+        Begin(done);
+        Begin(begun);
+        Decide("begun");
+        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
+        RoundProtocol.RoundOffered[] offers = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
+
+        Approve(unplannedJobs: 5);
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
+
+        foreach (var job in (string[])["done", "begun", "planned", "unplanned"])
+            Decide(job);
+        Assert.That(ListNumbers(reconciledAt: 7), Is.All.EqualTo(HospitalFaults.LedgerNotReconciled));
+        Assert.That(ListNumbers(reconciledAt: 8), Is.All.Null);
+        Assert.That(Judge.Judge(done).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
+
+        void Decide(string job) =>
+            _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
+
+        IEnumerable<FaultNumber?> ListNumbers(long reconciledAt)
+        {
+            var facts = Site.GatherFacts() with { LedgerReconciledAt = reconciledAt };
+            return offers.Select(offer => new StudyJudge(_reader, _book.Read(), facts).Judge(offer).Number);
+        }
+    }
+
+    [Test]
+    public void A_withdrawal_survives_a_restore()
+    {
+        Approve();
+        _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "No."));
+
+        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
+
+        Assert.That(Judge.Judge(_study.Hash).Verdict, Is.EqualTo(Verdict.Withdrawn));
+    }
+
+    [Test]
+    public void A_stolen_key_cannot_fill_the_disk_with_studies_that_nobody_approves()
+    {
+        var plan = _study.Plan with { Ethics = new string('x', 1_000_000) };
+        var studies = Enumerable.Range(0, 20).Select(number => plan with { Name = $"s{number}" });
+
+        var answers = studies.Select(
+            one => Relay(new StudyRelayed(SignedStudy.Sign(default, one, "rita", _keys["rita"]))));
+
+        Assert.That(answers.Last(answer => answer is not null), Is.EqualTo(JobFaults.ApprovalPending));
+        Assert.That(_book.Events, Has.Count.EqualTo(17));
+    }
+
+    [TestCase(24, Verdict.Approved)]
+    [TestCase(23, Verdict.Pending)]
+    public void A_job_with_noise_waits_if_the_public_number_of_patients_is_far_too_small(int most, Verdict expected)
+    {
+        Approve();
+        var offer = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+
+        var judge = new StudyJudge(_reader, _book.Read(), Site.GatherFacts() with { MostPatients = most });
+
+        Assert.That(judge.Judge(offer).Verdict, Is.EqualTo(expected));
+    }
+
+    private static CompiledJob Write(string name, string keys) => Compile(SmallFederation.JobText(name, keys));
+
+    private static CompiledJob Compile(string text) => JobFile.Of(text, "job.conf", []).Compile().Within("trial");
+
+    // Returns why the hospital has not kept the request.
+    private FaultNumber? Relay(StudyProtocol.IQuestion relayed) =>
+        (new StudyInbox(Site, _ => { }).Receive(relayed) as Answered)?.Answers.Single().Number;
+
+    private void Approve(int unplannedJobs = 0, Digest? snapshot = null)
+    {
+        Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
+        _book.Add(
+            new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs)
+            {
+                Keys = MemberKey.List(_study.Plan, Site.GatherFacts().Roster),
+            });
+    }
+
+    // Relays a job of the study's researcher, and returns the offer of an honest hub.
+    private RoundProtocol.RoundOffered Submit(string name, string keys) => Submit(Write(name, keys));
+
+    private RoundProtocol.RoundOffered Submit(CompiledJob job)
+    {
+        Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, job, "rita", _keys["rita"]))), Is.Null);
+        return Offer(job);
+    }
+
+    private static RoundProtocol.RoundOffered Offer(CompiledJob job) =>
+        new(new RoundId(job.Terms.FullName, 1, 1), job, default, Hospitals);
+
+    private void Begin(RoundProtocol.RoundOffered offer) =>
+        _book.Add(Judge.Begin(_book.Read().FindJob(offer.Id.Job)!, offer.Job.Hash));
+}

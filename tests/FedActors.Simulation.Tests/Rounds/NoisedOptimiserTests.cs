@@ -1,0 +1,78 @@
+using FedActors.Analyses.Optimisers;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Core.Privacy;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Records;
+using FedActors.Hub.Jobs;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Simulation.Tests.Rounds;
+
+/// <summary>
+/// Under differential privacy, the state of momentum and adaptive optimisers must depend only on the noisy updates that
+/// the hospitals released. The tests use all four actors.
+/// </summary>
+public sealed class NoisedOptimiserTests : PrivateConsortiumTest
+{
+    private const int Rounds = 3;
+
+    protected override IRandomSource RandomOf(HospitalId hospital) => new Counted(1, hospital);
+
+    [Test]
+    public void The_next_model_and_all_that_an_optimiser_remembers_follow_from_the_released_sums(
+        [Values(Algorithm.FedAvg, Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedYogi, Algorithm.FedAdagrad)]
+        Algorithm algorithm,
+        [Values] bool isShared)
+    {
+        var plan = Plan("noised", isShared, Rounds, algorithm);
+
+        Start(plan);
+        ExpectStart();
+        for (var round = 1; round <= Rounds; round++)
+            Assert.That(ExpectMsg<JobProtocol.RoundReported>().Record.Included, Is.EqualTo(Cohort));
+        var model = ExpectMsg<JobProtocol.JobFinished>().Model;
+
+        Assert.That(model, Is.EqualTo(Followed(plan, seed: 1)));
+        Assert.That(model, Is.Not.EqualTo(Followed(plan, seed: 2)), "different noise gives a different model");
+    }
+
+    // Repeats the rounds in a plain loop: computes each release from this seed, sums them, and applies the strategy.
+    private Digest Followed(SmallJob plan, ulong seed)
+    {
+        var job = plan.Bind();
+        var server = NextGlobalModel.For(job);
+        var global = server.Start(GlobalModel.Of(new double[job.Model.Layout.Length]));
+        var sites = Cohort.Select(hospital => CreateSite(hospital,
+            PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch),
+            new Counted(seed, hospital))).ToArray();
+
+        for (var round = 1; round <= Rounds; round++)
+        {
+            var code = TrainingCode.Choose(job, round, sites.Length);
+            var id = new RoundId(plan.Terms.Name, round, 1);
+            var offer = new RoundProtocol.RoundOffered(id, plan.Compile(), global.Hash, Cohort);
+            var sum = new ModularSum(code.RingBits, code.Bytes);
+            foreach (var site in sites)
+                sum.Add(((JobTrainer.Trained)TestKit.Training.Run(Sys, site, offer, global)).Update);
+            global = server.Advance(global, code.Decode(sum.Words.ToArray(), sites.Length)!);
+        }
+        return global.Hash;
+    }
+
+    /// <summary>The same bits for the same seed and hospital.</summary>
+    private sealed class Counted(ulong seed, HospitalId hospital) : IRandomSource
+    {
+        private readonly SplitMix64 _stream = new(1000 * seed + (ulong)Cohort.IndexOf(hospital));
+
+        public void Fill(Span<byte> bytes)
+        {
+            foreach (ref var one in bytes)
+                one = (byte)_stream.NextUInt64();
+        }
+    }
+}

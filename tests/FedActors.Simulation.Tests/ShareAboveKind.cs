@@ -1,0 +1,62 @@
+using FedActors.Analyses.Checks;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Questions;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Simulation.Tests;
+
+/// <summary>The keys of <c>analysis = share-above</c>.</summary>
+public sealed record ShareAboveSettings(
+    [Setting("A column of numbers.", Example = "age")] string Column,
+    [Setting("A patient counts from this value on.", Maximum = 1000)] int Threshold = 65);
+
+/// <summary>Counts the patients whose first row reaches a threshold.</summary>
+public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
+{
+    public override string Name => "share-above";
+    public override string Summary => "Counts the patients who reach a threshold.";
+
+    protected override IAnalysis Create(ShareAboveSettings settings, JobContext job)
+    {
+        var value = ExpressionText.Read(settings.Column, "column", new DataDictionary(job.Dictionary));
+        if (value.Kind != ValueKind.Number)
+            throw SettingFault.Refuse(InputFaults.WrongType, "column", "This is no number.", "Name another column.");
+        var rows = new Selection();
+        rows.Need("column", value);                             // leaves out rows without a value
+        var cohort = new CountCohort(job, rows);                // applies job.where, and counts the patients
+        var question = TableQuestion.AskForCounts(2, patients =>        // runs at each hospital
+        {
+            var used = rows.Apply(patients);
+            var above = used.FirstRows.Select(value.Bind(used.Table)).Count(x => x >= settings.Threshold);
+            return [above, used.Count];
+        });
+        return new Sequence(cohort, new CheckHospitals(job, cohort), new Counting(job, question));
+    }
+
+    [Finding("share-above")]
+    private sealed record Counts(double Above, double All);
+
+    private sealed class Counting(JobContext job, IQuestion question) : IAnalysis
+    {
+        public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["how many patients reach a threshold"] };
+
+        public Step? NextStep(State state) => state.Sums == 0 ? new SumStep("count", job, question) : null;
+
+        public State Fold(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
+
+        public JobResult Finish(State state, JobResult result)
+        {
+            var (above, all) = state.Find<Counts>()!;
+            var shown = new SmallCounts(job.MinimumCount).HidePart(above, all);
+            var row = new ResultRow(["above"], [shown, shown / all]);
+            return result.Add(new ResultTable("share", ["group", "patients", "share"], [row]));
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using FedActors.Analyses;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Steps;
+using FedActors.Simulation.Federation;
+
+namespace FedActors.Simulation.Tests;
+
+/// <summary>The example of docs/architecture.md.</summary>
+public sealed class ShareAboveTests
+{
+    private static readonly AnalysisCatalog Catalog = AnalysisCatalog.BuiltIn.With(new ShareAboveKind());
+
+    [TestCase("", 35)]
+    [TestCase("threshold = 90", 10)]
+    [TestCase("threshold = 97", double.NaN)]
+    public async Task The_example_counts_the_patients_of_all_hospitals_and_hides_a_small_count(string keys, double above)
+    {
+        var text = $"job {{ name = old, analysis = share-above, column = age, dictionary.age.type = number\n{keys} }}";
+        var job = JobFile.Of(text, "job.conf", [], Catalog).Compile();
+        var hospitals = MadeUpStudy.NameHospitals(4).Index().ToDictionary(one => one.Item, one => CreatePatients(one.Index));
+
+        var done = await InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
+
+        Assert.That(done.Result.FindTable("share")!.Rows.Single().Values, Is.EqualTo(new[] { above, above / 100 }));
+    }
+
+    [Test]
+    public void The_guide_shows_the_example_as_it_is_compiled()
+    {
+        var source = File.ReadAllText(Path.Combine(Checkout.Root, "tests/FedActors.Simulation.Tests/ShareAboveKind.cs"));
+
+        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "architecture.md")),
+            Does.Contain(source[source.IndexOf("///", StringComparison.Ordinal)..]));
+    }
+
+    // Together, the four hospitals have one patient of each age from 0 to 99.
+    private static IHospitalData CreatePatients(int hospital)
+    {
+        int[] rows = [.. Enumerable.Range(0, 25)];
+        var table = new Table([new Column("age", [.. rows.Select(row => 4.0 * row + hospital)])], rows.Length);
+        var train = new Records(table, rows, rows);
+        var test = new Records(table, [], []);
+        return new JobPatients(train, test, new TabularTrainer(train, test));
+    }
+}
