@@ -82,16 +82,16 @@ public sealed class ProjectTests
     }
 
     // The SDK compiles the files in a project's folder by itself. So only other files need a Compile item.
-    [TestCase("src")]
-    [TestCase("tests")]
-    public void No_project_compiles_a_file_of_another_project(string folder)
+    // Test projects may share a helper in this way, because a common kit would make each of them build more.
+    [Test]
+    public void No_source_project_compiles_a_file_of_another_project()
     {
         string[] patterns = ["*.csproj", "*.props", "*.targets"];
         var files = patterns.SelectMany(
-            pattern => Source.FindFiles(folder, pattern).Concat(Directory.GetFiles(Checkout.Root, pattern)));
+            pattern => Source.FindFiles("src", pattern).Concat(Directory.GetFiles(Checkout.Root, pattern)));
 
         foreach (var file in files)
             Assert.That(XDocument.Load(file).Descendants("Compile").Attributes("Include"), Is.Empty, file);
-        Assert.That(Source.FindFiles(folder, "*.cs").Where(file => new FileInfo(file).LinkTarget is not null), Is.Empty);
+        Assert.That(Source.FindFiles("src", "*.cs").Where(file => new FileInfo(file).LinkTarget is not null), Is.Empty);
     }
 }

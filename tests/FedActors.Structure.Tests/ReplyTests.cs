@@ -12,7 +12,9 @@ public sealed class ReplyTests
     {
         var records = typeof(HubReply).Assembly.GetExportedTypes()
             .Where(type => type.Namespace == typeof(HubReply).Namespace);
-        var used = records.SelectMany(type => type.GetProperties())
+        // The hub does not know an analysis's figures. It passes them on for --json, and no client reads them.
+        var relayed = typeof(CommittedRound).GetProperty(nameof(CommittedRound.ByHospitals));
+        var used = records.SelectMany(type => type.GetProperties()).Where(property => property != relayed)
             .SelectMany(property => property.PropertyType.GenericTypeArguments.Append(property.PropertyType)).ToList();
 
         Assert.That(used, Does.Contain(typeof(JobStatus)));

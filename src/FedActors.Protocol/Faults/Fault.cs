@@ -21,9 +21,8 @@ public sealed record Fault(FaultNumber Number, string What, string Where, string
 
     /// <summary>The exit code of a program that this fault ends. It is never 0, whatever a peer has sent.</summary>
     [JsonIgnore]
-    public ExitCode ExitCode => Number.ExitCode is >= ExitCode.Refused and <= ExitCode.VerificationFailed
-        ? Number.ExitCode
-        : ExitCode.Failed;
+    public ExitCode ExitCode =>
+        Number.ExitCode != ExitCode.Done && Enum.IsDefined(Number.ExitCode) ? Number.ExitCode : ExitCode.Failed;
 
     public override string ToString() =>
         Where.Length == 0 ? $"{Code}: {What} {Fix}" : $"{Code}: {What} ({Where}) {Fix}";

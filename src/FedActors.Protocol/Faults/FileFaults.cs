@@ -11,8 +11,7 @@ public static class FileFaults
 
     /// <summary>The journal (<c>state.db</c>) could not be read or written. All committed rounds are kept, and nothing
     /// unsaved was acknowledged. If the journal contains a changed event, the log names the journal and the event's
-    /// sequence number, and nothing is written after that event. This error also ends a round if a robust rule needs
-    /// more than 512 MB for the updates and the temporary folder has no room for them.</summary>
+    /// sequence number, and nothing is written after that event.</summary>
     /// <remedy>Check that the folder is writable and has free space, and that no other program uses <c>state.db</c>.
     /// Then run the same command again. A hub tries again by itself. If an event was changed, restore the database from
     /// a backup.</remedy>
@@ -20,5 +19,5 @@ public static class FileFaults
 
     /// <summary>A stored model or partial sum is missing, or its SHA-256 differs from the one in the journal.</summary>
     /// <remedy>Restore <c>state.db</c> from a backup, or start over with <c>--fresh</c>. Check the disk.</remedy>
-    public static readonly FaultNumber BlobDamaged = new(3005, ExitCode.Failed);
+    public static readonly FaultNumber BlobDamaged = new(3005, ExitCode.VerificationFailed);
 }

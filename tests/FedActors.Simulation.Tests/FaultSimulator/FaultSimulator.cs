@@ -231,9 +231,13 @@ internal sealed class FaultSimulator : IDisposable
         }
     }
 
-    private static bool IsFinal(SchedulerEvent.JobEnded end) => end.Stage == JobStage.Done
-        || end.Fault!.Number.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted,
+    private static bool IsFinal(SchedulerEvent.JobEnded end)
+    {
+        if (end.Fault is not { Number: var reason })
+            return end.Stage == JobStage.Done;
+        return reason.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted,
             PrivacyFaults.GrantExhausted, StudyFaults.JobRunsOnce);
+    }
 
     private static bool IsAboutPolicy(FederationEvent.AttemptFailed failure) => failure.Dropped.Any(
         dropout => dropout.Number == HospitalFaults.RoundsAbovePolicy || dropout.Number == PrivacyFaults.BudgetExhausted);

@@ -337,7 +337,7 @@ public sealed class ApprovalTests : IDisposable
     [Test]
     public void A_stolen_key_cannot_fill_the_disk_with_studies_that_nobody_approves()
     {
-        var plan = _study.Plan with { Ethics = new string('x', 1_000_000) };
+        var plan = _study.Plan with { Ethics = new string('x', 1_000_000), Jobs = [] };
         var studies = Enumerable.Range(0, 20).Select(number => plan with { Name = $"s{number}" });
 
         var answers = studies.Select(
