@@ -12,7 +12,7 @@ Task("Performance").IsDependentOn("Build").Does(() =>
             (_, seconds) => $"{seconds:0.0} s"),
         Measure("The main job on six real nodes, with their start", $"rehearse {Main} --out artifacts/performance/b",
             (_, seconds) => $"{seconds:0.0} s"),
-        Measure("A simulated round of 1,000 hospitals, with plain sums", "bench simulation --hospitals 1000 --rounds 50",
+        Measure("A simulated round of 1,000 hospitals, without masks", "bench simulation --hospitals 1000 --rounds 50",
             (found, _) => $"{found("roundMs"):0} ms, {found("peakRssMb"):0} MB of memory"),
         Measure("One secure sum of a million weights", "bench secagg --hospitals 100 --parameters 1000000 --dropout 0.1",
             (found, _) => $"processor time: {found("clientCpuMs"):0} ms for a hospital, {found("serverCpuMs"):0} ms "

@@ -113,7 +113,8 @@ internal static class DataCommands
             var patients = new NewPatients(model, files, parsed.GetValue(query), readsTarget: page is not null, cancel);
             if (page is not null)
             {
-                var html = ImagePage.Render(model, patients.Table, patients.Numbers, ListFolders(images, files), cancel);
+                var html = ImagePage.Render(
+                    model, patients.Table, patients.Numbers, ListFolders(images, files), cancel);
                 using (var file = OutputFile.Create(page))
                     file.Write(html);
                 terminal.ProgressText.WriteLine($"Report: {page}");

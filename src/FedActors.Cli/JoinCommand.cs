@@ -39,7 +39,8 @@ internal static class JoinCommand
                 parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal));
             var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress());
             enrolment.WriteFiles(files, () =>
-                PrivacyLedgerFile.CreateWithKey(files.Ledger, PolicyFile.Read(files.Policy), terminal.Clock.GetUtcNow()));
+                PrivacyLedgerFile.CreateWithKey(
+                    files.Ledger, PolicyFile.Read(files.Policy), terminal.Clock.GetUtcNow()));
             var code = enrolment.Code;
             var progress = await enrolment.AskAsync(cancel);
             if (parsed.GetValue(wait) && progress != EnrolmentStage.Admitted)

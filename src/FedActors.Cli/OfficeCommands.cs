@@ -74,7 +74,8 @@ internal static class OfficeCommands
         {
             var authority = Open(parsed.GetValue(office)!, terminal);
             var chosen = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
-            var files = authority.Invite(parsed.GetValue(names)!, chosen, parsed.GetValue(output)!, parsed.GetValue(days));
+            var files = authority.Invite(
+                parsed.GetValue(names)!, chosen, parsed.GetValue(output)!, parsed.GetValue(days));
             terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
                 {string.Join('\n', files)}
                 Each invitation is a secret. Send it directly to its member, never through the hub's operator.
@@ -104,7 +105,8 @@ internal static class OfficeCommands
         {
             var authority = Open(next.ReadOffice(parsed), terminal);
             var verdicts = authority.Admit(
-                parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? [], parsed.GetValue(days));
+                parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? [],
+                parsed.GetValue(days));
             var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
             foreach (var verdict in refused)
                 terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
@@ -137,7 +139,8 @@ internal static class OfficeCommands
     }
 
     private static void Show(
-        ImmutableArray<RequestOutcome> verdicts, string path, FederationOffice authority, Terminal terminal, bool isJson)
+        ImmutableArray<RequestOutcome> verdicts, string path, FederationOffice authority, Terminal terminal,
+        bool isJson)
     {
         var admitted = verdicts.Where(verdict => verdict.Member is not null)
             .Select(verdict => new { verdict.Member!.Name, Role = Names.Of(verdict.Member.Role), verdict.Code })

@@ -56,7 +56,8 @@ internal static class SimulateCommand
             var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
             if (!runs.IsSingleRun)
             {
-                var result = await runs.RunAsync(options, one => TrainAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
+                var result = await runs.RunAsync(
+                    options, one => TrainAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
                 terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
                 return (int)result.ExitCode;
             }

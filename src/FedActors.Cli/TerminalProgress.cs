@@ -5,5 +5,6 @@ namespace FedActors.Cli;
 /// <summary>Lets the other projects write to a terminal.</summary>
 internal static class TerminalProgress
 {
-    public static ProgressLog ToProgress(this Terminal terminal) => new(terminal.ProgressText.WriteLine, terminal.Clock);
+    public static ProgressLog ToProgress(this Terminal terminal) =>
+        new(terminal.ProgressText.WriteLine, terminal.Clock);
 }

@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
-using FedActors.Reports;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Benchmarks;
 

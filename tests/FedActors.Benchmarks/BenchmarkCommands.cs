@@ -1,5 +1,5 @@
 using System.CommandLine;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Models;
 using FedActors.CommandLine;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
@@ -7,9 +8,6 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
@@ -17,10 +15,12 @@ using FedActors.Hospital.Connection;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
@@ -32,7 +32,6 @@ namespace FedActors.Benchmarks;
 /// <summary>The connection between hospitals and their hub, over TLS on loopback, with both ends in this process.</summary>
 internal static class ConnectionBench
 {
-
     /// <summary>How fast large files travel, compared with a bare TLS copy.</summary>
     public static async Task TransferAsync(int megabytes)
     {
@@ -56,23 +55,21 @@ internal static class ConnectionBench
             if (file.End() is null)
                 throw new InvalidDataException("The model arrived damaged.");
         });
-        foreach (var isMasked in (bool[])[true, false])
-            await CompareAsync($"{(isMasked ? "masked" : "plain")} update to the hub", async run =>
+        await CompareAsync("masked update to the hub", async run =>
+        {
+            var request = new RoundProtocol.UploadRequested(new RoundId("bench", run, 1), 0, 16)
             {
-                var request = new RoundProtocol.UploadRequested(new RoundId("bench", run, 1), 0, 16)
-                {
-                    Session = isMasked ? model.Hash : null,
-                    Total = bytes,
-                    File = model.Hash,
-                };
-                var done = new TaskCompletionSource();
-                var aggregator = system.ActorOf(Props.Create<Aggregator>(files, request, done));
-                var name = request.File!.Value;
-                await client.SendAsync(name, 0, bytes, (offset, _) => Task.FromResult(ByteString.Own(
-                    update.AsMemory((int)offset, (int)Math.Min(ChunkSize, bytes - offset)))), default);
-                await done.Task;
-                system.Stop(aggregator);
-            });
+                Session = model.Hash,
+                Total = bytes,
+                File = model.Hash,
+            };
+            var done = new TaskCompletionSource();
+            var aggregator = system.ActorOf(Props.Create<Aggregator>(files, request, done));
+            await client.SendAsync(model.Hash, 0, bytes, (offset, _) => Task.FromResult(ByteString.Own(
+                update.AsMemory((int)offset, (int)Math.Min(ChunkSize, bytes - offset)))), default);
+            await done.Task;
+            system.Stop(aggregator);
+        });
 
         // The first run only makes the runtime compile the code.
         async Task CompareAsync(string what, Func<int, Task> work)
@@ -110,29 +107,27 @@ internal static class ConnectionBench
 
     /// <summary>Rounds of a small model with many hospitals, each with its own connection and agent. All hospitals run in a
     /// second process.</summary>
-    public static async Task CrowdAsync(int hospitals, int rounds, bool isSecure)
+    public static async Task CrowdAsync(int hospitals, int rounds)
     {
         using var federation = new Federation(hospitals);
-        var table = TwoPatients;
-        var plan = new JobPlan(
-            "crowd", Seed: 1, 2L * hospitals, new ModelPlan(ModelKind.LogisticRegression, table.FeatureNames),
-            new TrainingPlan(Algorithm.FedAvg, rounds, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-            new CohortRules(Math.Max(3, hospitals * 9 / 10), 1, TimeSpan.FromHours(1), [], 0, 1),
-            new SecureAggregationPlan(isSecure, RingBits: 32, Range: 8, WeightCap: 2, TimeSpan.FromHours(1)),
-            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auroc));
+        var plan = new MadeUpTraining(TwoPatients.Features, 2L * hospitals, MadeUpTraining.TakeSingleSteps(rounds))
+        {
+            Minimum = Math.Max(3, hospitals * 9 / 10),
+            WeightCap = 2,
+        };
         var (hubMember, ids, files) = (federation.Open("hub"), federation.Hospitals, new HospitalFiles());
         using var hubKey = SiteKey.Own(federation.KeyOf("hub"));
         using var hub = ActorSystem.Create("hub", NodeSettings());
         var identity = new HubIdentity(hubKey, hubMember.Roster);
         var gateway = hub.ActorOf(HospitalGateway.Props(identity, TimeProvider.System, files));
         await using var port = await federation.ListenAsync(gateway, files, hub);
-        var members = System.Collections.Immutable.ImmutableArray.CreateRange(ids);
+        var members = ImmutableArray.CreateRange(ids);
         var directory = new RemoteHospitals(() => members, TimeSpan.FromMinutes(10), TimeProvider.System);
         var models = new ModelCaches();
         directory.Open(gateway);
         gateway.Tell(new HospitalGateway.Open(directory, models, Digest.Of("crowd"u8), 0));
         using var sites = Process.Start(
-            Environment.ProcessPath!, ["crowd-sites", federation.Folder, $"{federation.Port}", $"{hospitals}", isSecure ? "secure" : "plain"]);
+            Environment.ProcessPath!, ["crowd-sites", federation.Folder, $"{federation.Port}", $"{hospitals}"]);
         try
         {
             while (ids.Count(directory.IsAttached) is var attached && attached < hospitals)
@@ -141,11 +136,11 @@ internal static class ConnectionBench
                 await Task.Delay(1000);
             }
             var database = StateDatabase.Open(new StoragePlan(StorageProvider.Sqlite, null), federation.Folder);
+            var blobs = hub.ActorOf(BlobStore.Props(database));
             var services = new HubServices(
-                directory, hub.ActorOf(BlobStore.Props(database)), models, TimeProvider.System, ActorRefs.Nobody, identity);
+                directory, blobs, models, TimeProvider.System, identity, MadeUpTraining.Analyses);
             var ended = new TaskCompletionSource();
-            hub.ActorOf(Props.Create<Submitter>(services, new JobProtocol.StartJob(
-                plan, PlanHash.Of(plan), [.. ids], GlobalModel.None), ended));
+            hub.ActorOf(Props.Create<Submitter>(services, Approve(plan.Compile(), members, hubKey), ended));
             await ended.Task;
             // In the first span, the runtime still compiles the code of the rounds.
             for (var span = 1; span <= 3; span++)
@@ -167,7 +162,7 @@ internal static class ConnectionBench
     }
 
     /// <summary>The hospitals of <see cref="CrowdAsync"/>.</summary>
-    public static async Task RunSitesAsync(string folder, int port, int hospitals, bool isSecure)
+    public static async Task RunSitesAsync(string folder, int port, int hospitals)
     {
         using var federation = new Federation(hospitals, folder, port);
         // A node has one thread for masking. Here all hospitals share the threads.
@@ -178,9 +173,9 @@ internal static class ConnectionBench
         {
             var (key, cache) = (SiteKey.Own(federation.KeyOf($"{id}")), new ModelCaches());
             var spool = new FileSpool(Path.Combine(federation.Folder, "spool", $"{id}"), isFlushed: false);
-            var security = new SiteSecurity(
-                key, roster, new MaskingPolicy(), SecureRandomSource.Instance, spool, isSecure);
-            var agent = sites.ActorOf(HospitalAgent.Props(new HospitalSite(id, new TabularTrainer(TwoPatients), security), cache));
+            var security = new SiteSecurity(key, roster, new MaskingPolicy(), SecureRandomSource.Instance, spool);
+            var site = new HospitalSite(id, MadeUpTraining.ToData(TwoPatients), security, MadeUpTraining.Analyses);
+            var agent = sites.ActorOf(HospitalAgent.Props(site, cache));
             sites.ActorOf(HubConnection.Props(
                 new HubConnection.Settings(id, key, () => roster, federation.ClientOf($"{id}"), SecureRandomSource.Instance,
                     TimeProvider.System),
@@ -189,11 +184,26 @@ internal static class ConnectionBench
         await Task.Delay(Timeout.Infinite);
     }
 
+    // The hospitals of this benchmark keep no book of studies. So they ask nobody who has signed the job.
+    private static JobProtocol.StartJob Approve(CompiledJob job, ImmutableArray<HospitalId> hospitals, SiteKey key)
+    {
+        const string Author = LocalFederation.Researcher;
+        var plan = new StudyPlan(
+            "bench", "A benchmark.", "", DateOnly.MaxValue, [Author], hospitals, MadeUpTraining.Dataset, ["*"], []);
+        var study = SignedStudy.Sign(federation: default, plan, Author, key);
+        var signed = SignedJob.Sign(study.Hash, job.Within(plan.Name), Author, key);
+        var approval = new StudyProtocol.Answer(signed.Hash, Verdict.Approved);
+        var consent = new Consent(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
+        return new JobProtocol.StartJob(AnalysisRun.Open(signed.Job, MadeUpTraining.Analyses), hospitals,
+            GlobalModel.None, new JobProtocol.JobOrigin(study, signed), consent);
+    }
+
     // A node ticks as rarely as this.
     private static Config NodeSettings(string more = "") =>
-        ConfigurationFactory.ParseString($"akka.scheduler.tick-duration = 100ms\n{more}").WithFallback(Reference.Config);
+        ConfigurationFactory.ParseString($"akka.scheduler.tick-duration = 100ms\n{more}")
+            .WithFallback(HubJournal.Config).WithFallback(HospitalJournal.Config).WithFallback(Reference.Config);
 
-    private static PatientTable TwoPatients => new(["a", "b"], [0.5, -1, 1, 0.25], [0, 1]);
+    private static PatientTable TwoPatients => new(["x0", "x1"], [0.5, -1, 1, 0.25], [0, 1]);
 
     // What the platform can do, without HTTP, hashes and files.
     private static async Task CopyAsync(Federation federation, int bytes)
@@ -232,7 +242,6 @@ internal static class ConnectionBench
             var received = 0L;
             files.Request(new HospitalId("h0000"), request, Self);
             Receive<MaskedChunk>(chunk => Take(chunk.Bytes.Length));
-            Receive<RoundProtocol.UpdateChunk>(chunk => Take(chunk.Bytes.Length));
 
             void Take(int length)
             {
@@ -250,7 +259,8 @@ internal static class ConnectionBench
     {
         public Submitter(HubServices hub, JobProtocol.StartJob start, TaskCompletionSource ended)
         {
-            var (coordinator, watch) = (Context.ActorOf(Coordinator.Props(hub), "coordinator"), Stopwatch.StartNew());
+            var coordinator = Context.ActorOf(Coordinator.Props(hub, "bench"), "coordinator");
+            var watch = Stopwatch.StartNew();
             var cpu = Environment.CpuUsage.TotalTime;
             Receive<JobProtocol.RoundReported>(round =>
             {

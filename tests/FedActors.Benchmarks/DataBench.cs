@@ -1,12 +1,16 @@
 using System.Diagnostics;
 using DuckDB.NET.Data;
+using FedActors.Analyses;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
-using FedActors.Core.Studies;
+using FedActors.Core.Steps;
 using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -42,23 +46,21 @@ internal static class DataBench
                 new HospitalPrograms([], folder.FullName, Console.WriteLine), [1], new(folder.FullName, _ => { }));
             await using var hospital = loaded.Data;
             Tell("read, check, hold out and sort");
-            var job = PlanOf(new Preparation(
-                [.. Enumerable.Range(0, Columns).Select(k => new InputPlan($"c{k}"))],
-                new TargetPlan { Column = "y", Kind = OutcomeKind.Binary }));
-            job = job with { Dataset = "made-up", Dictionary = dictionary.Entries };
-            var questions = PreparationStatistics.Before(job);
+            var run = AnalysisRun.Open(CompileJob(dictionary), AnalysisCatalog.BuiltIn.Create);
+            var job = TrainKind.Bind(run.Job);
+            var questions = PreparationStatistics.Before(job.Inputs);
             var sums = new double[questions.Length];
             var study = new StudyPlan("bench", "", "", default, [], [], "made-up", ["*"], []);
             using var draft = new SnapshotStore(new(folder.FullName, _ => { }))
                 .Write(Snapshot.Take(study, DatasetRows.Read(source, dictionary), [1]));
             draft.Publish();
             Tell("take the snapshot of a study");
-            var data = await hospital.OpenAsync(job, draft.Hash, CancellationToken.None);
+            var data = await hospital.OpenAsync(run, draft.Hash, CancellationToken.None);
             Tell("open it for a job");
-            var trainer = data.Trainer;
+            var trainer = ((ITrainingData)data).Trainer;
             await data.AnswerAsync(questions, sums, CancellationToken.None);
             Tell("count");
-            job = PreparationStatistics.Complete(job, sums);
+            job = job.With(PreparationStatistics.Complete(job.Inputs, sums).Preparation);
             await PrepareAsync(job);
             Tell("scale, and compare with the other hospitals");
             using var process = Process.GetCurrentProcess();
@@ -67,7 +69,7 @@ internal static class DataBench
                 + FormattableString.Invariant(
                     $"CPU {(Environment.CpuUsage.TotalTime - cpu).TotalSeconds:F1} s, at most {process.PeakWorkingSet64 / 1e6:F0} MB"));
 
-            async Task PrepareAsync(JobPlan plan)
+            async Task PrepareAsync(TrainingJob plan)
             {
                 if ((await trainer.PrepareAsync(plan, CancellationToken.None)).Fault is { } fault)
                     throw new FaultException(fault);
@@ -100,10 +102,14 @@ internal static class DataBench
         copy.ExecuteNonQuery();
     }
 
-    private static JobPlan PlanOf(Preparation preparation) => new(
-        "data", Seed: 1, Patients: 0, preparation.In(new ModelPlan(ModelKind.LogisticRegression, [])),
-        new TrainingPlan(Algorithm.FedAvg, Rounds: 1, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0),
-        new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, RingBits: 64, Range: 8, WeightCap: 1, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1, Metric.Auroc));
+    private static CompiledJob CompileJob(DataDictionary dictionary)
+    {
+        var train = new TrainSettings
+        {
+            Inputs = [.. Enumerable.Range(0, Columns).Select(k => new InputSettings($"c{k}"))],
+            Target = new TargetSettings { Column = "y" },
+        };
+        var settings = new JobSettings { Dataset = "made-up", Dictionary = dictionary.Entries };
+        return new JobContext(new JobTerms("data", new CohortRules()), settings.WithOwn(train)).Compile();
+    }
 }

@@ -7,10 +7,10 @@ using FedActors.CommandLine;
 if (args is [var name, ..] && BenchmarkCommands.All.Any(benchmark => benchmark.Name == name))
     return await BenchmarkCommands.RunAsync(Terminal.OfProcess(), BenchmarkCommands.All, args);
 
-// rounds HOSPITALS PARAMETERS ROUNDS [secure]
+// rounds HOSPITALS PARAMETERS ROUNDS [masks]
 if (args is ["rounds", var hospitals, var parameters, var rounds, ..])
 {
-    await RoundBench.RunAsync(int.Parse(hospitals), int.Parse(parameters), int.Parse(rounds), args is [.., "secure"]);
+    await RoundBench.RunAsync(int.Parse(hospitals), int.Parse(parameters), int.Parse(rounds), args is [.., "masks"]);
     return 0;
 }
 
@@ -35,16 +35,16 @@ if (args is ["transfer", var megabytes])
     return 0;
 }
 
-// crowd HOSPITALS ROUNDS [secure]
-if (args is ["crowd", var crowd, var turns, ..])
+// crowd HOSPITALS ROUNDS
+if (args is ["crowd", var crowd, var turns])
 {
-    await ConnectionBench.CrowdAsync(int.Parse(crowd), int.Parse(turns), args is [.., "secure"]);
+    await ConnectionBench.CrowdAsync(int.Parse(crowd), int.Parse(turns));
     return 0;
 }
 
-if (args is ["crowd-sites", var folder, var port, var sites, var sums])
+if (args is ["crowd-sites", var folder, var port, var sites])
 {
-    await ConnectionBench.RunSitesAsync(folder, int.Parse(port), int.Parse(sites), sums == "secure");
+    await ConnectionBench.RunSitesAsync(folder, int.Parse(port), int.Parse(sites));
     return 0;
 }
 

@@ -1,14 +1,13 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
-using FedActors.Core.Settings;
+using FedActors.Analyses.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
-using FedActors.Simulation;
+using FedActors.Simulation.Federation;
 
 namespace FedActors.Benchmarks;
 
@@ -23,8 +22,8 @@ public sealed record SimulationBenchResult(
     double PeakRssMb, double Gen2PerRound);
 
 /// <summary>
-/// Trains made-up hospitals of 50 patients and 30 features, batches of 10, one pass a round, with the journal in
-/// memory: logistic regression, or a perceptron 30-64-2 (relu).
+/// Trains made-up hospitals of 50 patients and 30 features, batches of 10, one pass a round, without masks and with the
+/// journal in memory: logistic regression, or a perceptron 30-64-2 (relu).
 /// </summary>
 public static class SimulationBench
 {
@@ -39,32 +38,29 @@ public static class SimulationBench
         var sites = Enumerable.Range(0, hospitals)
             .Select(h => KeyValuePair.Create(new HospitalId($"h{h:00000}"), MadeUp((ulong)h + 1, kind)))
             .ToImmutableArray();
-        var model = new ModelPlan(kind, sites[0].Value.FeatureNames);
+        var training = new TrainingPlan(
+            Algorithm.FedAvg, rounds, Rows / BatchSize, LearningRate: 0.1, BatchSize, L2: 0);
+        var plan = new MadeUpTraining(Features, (long)Rows * hospitals, training)
+        {
+            Minimum = hospitals,
+            WeightCap = Rows,
+        };
         if (kind == ModelKind.Mlp)
-            model = model with
+            plan = plan with
             {
-                Outcome = OutcomeKind.Class,
-                Classes = ["0", "1"],
-                Hidden = [64],
-                Activation = Activation.Relu,
+                Model = new ModelSettings { Kind = kind, Hidden = [64], Activation = Activation.Relu },
+                Classes = 2,
             };
-        var plan = new JobPlan(
-            "bench", Seed: 1, (long)Rows * hospitals, model,
-            new TrainingPlan(Algorithm.FedAvg, rounds, Rows / BatchSize, LearningRate: 0.1, BatchSize, L2: 0),
-            new CohortRules(hospitals, 1, TimeSpan.FromMinutes(10), [], 0, 1),
-            new SecureAggregationPlan(Enabled: false, RingBits: 32, Range: 8, WeightCap: Rows,
-                TimeSpan.FromMinutes(10)),
-            new PrivacyPlan(PrivacyMode.Off), new EvaluationPlan(1_000_000, Metric.Auto));
-        await MeasureAsync(
-            plan with { Training = plan.Training with { Rounds = WarmUpRounds } }, sites, cancel);
+        await MeasureAsync(plan with { Training = training with { Rounds = WarmUpRounds } }, sites, cancel);
         return await MeasureAsync(plan, sites, cancel);
     }
 
     private static async Task<SimulationBenchResult> MeasureAsync(
-        JobPlan plan, ImmutableArray<KeyValuePair<HospitalId, PatientTable>> sites, CancellationToken cancel)
+        MadeUpTraining plan, ImmutableArray<KeyValuePair<HospitalId, PatientTable>> sites, CancellationToken cancel)
     {
-        await using var federation =
-            InProcessFederation.Start(plan, [.. sites], SimulationStorage.InMemory, judged: null);
+        var hospitals = sites.ToDictionary(site => site.Key, site => MadeUpTraining.ToData(site.Value));
+        var setup = new FederationSetup { Analyses = MadeUpTraining.Analyses, Masks = false };
+        await using var federation = InProcessFederation.Start(plan.Compile(), hospitals, setup);
         // Actors start only once, so their start is not part of a round.
         await federation.StandAsync(cancel);
         GC.Collect();
@@ -73,7 +69,7 @@ public static class SimulationBench
         var (cpu, bytes, gen2, watch) =
             (process.TotalProcessorTime, GC.GetTotalAllocatedBytes(precise: true), GC.CollectionCount(2),
                 Stopwatch.StartNew());
-        await federation.RunAsync(plan, PlanHash.Of(plan), [.. sites.Select(site => site.Key)], _ => { }, cancel);
+        await federation.RunAsync(_ => { }, cancel);
         var wall = watch.Elapsed.TotalMilliseconds;
         process.Refresh();
         var rounds = plan.Training.Rounds;
@@ -93,7 +89,7 @@ public static class SimulationBench
             values[i] = 2 * random.NextUniform() - 1;
         for (var i = 0; i < Rows; i++)
             labels[i] = values[i * Features] + values[i * Features + 1] > 0 ? 1 : 0;
-        return new PatientTable([.. Enumerable.Range(0, Features).Select(i => $"x{i}")], values,
+        return new PatientTable(MadeUpTraining.NameFeatures(Features), values,
             kind == ModelKind.Mlp ? Outcomes.Class(labels, 2) : Outcomes.Binary(labels));
     }
 }

@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using System.Globalization;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
-using FedActors.Core.Settings;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
-using FedActors.Data;
 using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 
 namespace FedActors.Benchmarks;
 
@@ -74,9 +74,15 @@ public static class TrainerBench
         return sorted[sorted.Length / 2];
     }
 
-    private static JobPlan PlanOf(int parameters) => new(
-        "bench", 1, 2, new ModelPlan(ModelKind.External, []) { Tensors = [$"w {parameters}"], Element = ElementType.Float32 },
-        new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, 0), new CohortRules(3, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)), new PrivacyPlan(PrivacyMode.Off),
-        new EvaluationPlan(1, Metric.Auto));
+    private static TrainingJob PlanOf(int parameters)
+    {
+        var model = new ModelSettings
+        {
+            Kind = ModelKind.External,
+            Trainer = "bench",
+            Tensors = [$"w {parameters}"],
+            Numbers = ElementType.Float32,
+        };
+        return new MadeUpTraining(Features: 0, Patients: 2, new TrainingPlan()) { Model = model }.Bind();
+    }
 }

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
+using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
@@ -33,27 +34,25 @@ public static class TrainingBench
     public static TrainingBenchResult Run(ModelKind kind, bool @private)
     {
         var (rows, features, batch) = kind == ModelKind.Mlp ? (10_000, 784, 64) : (5_000, 30, 32);
-        ImmutableArray<string> names = [.. Enumerable.Range(0, features).Select(i => $"x{i}")];
-        var modelPlan = kind != ModelKind.Mlp ? new ModelPlan(kind, names) : new ModelPlan(kind, names)
+        var steps = new TrainingPlan(Algorithm.FedAvg, 1, (rows + batch - 1) / batch, Rate, BatchSize: null, L2: 0);
+        var job = new MadeUpTraining(features, rows, steps)
         {
-            Outcome = OutcomeKind.Class,
-            Classes = [.. Enumerable.Range(0, 10).Select(i => $"{i}")],
-            Hidden = [256],
-            Activation = Activation.Relu,
+            WeightCap = rows,
+            Privacy = new(PrivacyMode.PatientLocal, NoiseMultiplier: Noise, SamplingRate: (double)batch / rows),
         };
-        var plan = new JobPlan(
-            "bench", Seed: 1, rows, modelPlan,
-            new TrainingPlan(Algorithm.FedAvg, 1, (rows + batch - 1) / batch, Rate, batch, L2: 0),
-            new CohortRules(1, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-            new SecureAggregationPlan(Enabled: false, RingBits: 32, Range: 8, WeightCap: rows, TimeSpan.FromMinutes(1)),
-            new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: Noise, SamplingRate: (double)batch / rows),
-            new EvaluationPlan(1_000_000, Metric.Auto));
-        var model = (IPerPatientModel)ModelCatalog.Create(modelPlan);
-        var patients = MadeUp(names, rows, modelPlan);
-        var grid = new NoisyGrid(model.Layout.Length, 1, Noise, shares: 1, NoisyGrid.BitsFor(Noise), rows);
+        if (kind == ModelKind.Mlp)
+            job = job with
+            {
+                Model = new ModelSettings { Kind = kind, Hidden = [256], Activation = Activation.Relu },
+                Classes = 10,
+            };
+        var plan = job.Bind();
+        var model = (IPerPatientModel)ModelCatalog.Create(plan.Model);
+        var patients = MadeUp(plan.Model.Features, rows, plan.Model);
+        var sums = new NoisySum(plan.Noise!, hospitals: 1, SecureRandomSource.Instance);
         var (start, update, scratch) =
             (new double[model.Layout.Length], new double[model.Layout.Length], new TrainingScratch());
-        model.Layout.Start(plan.Seed).CopyTo(start);
+        model.Layout.Start(plan.Job.Terms.Seed).CopyTo(start);
         var trainer = new TabularTrainer(patients);
         trainer.PrepareAsync(plan, CancellationToken.None).AsTask().Wait();
 
@@ -63,10 +62,10 @@ public static class TrainingBench
             Math.Round(times[0], 3), @private ? Math.Round(times[1], 3) : null,
             @private ? Math.Round(times[1] / times[0], 2) : null);
 
-        void Plain() =>
-            LocalTraining.Run(plan.Training, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
+        void Plain() => LocalTraining.Run(
+            steps with { BatchSize = batch }, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
 
-        void Noisy() => new PrivateTraining(plan, grid, SecureRandomSource.Instance)
+        void Noisy() => new PrivateTraining(plan, sums, SecureRandomSource.Instance)
             .TrainAsync(trainer, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
     }
 

@@ -1,8 +1,8 @@
 using BenchmarkDotNet.Attributes;
-using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Benchmarks;

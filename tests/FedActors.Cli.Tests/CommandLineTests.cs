@@ -3,13 +3,12 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Training;
 using FedActors.CommandLine;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
-using FedActors.Simulation;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 using Microsoft.Extensions.Time.Testing;
 using Spectre.Console;
 
@@ -18,6 +17,8 @@ namespace FedActors.Cli.Tests;
 /// <summary>Drives the command line with made-up rounds; nobody trains here.</summary>
 public sealed class CommandLineTests
 {
+    private static readonly string Job = Path.Combine(Checkout.Root, "samples", "breast-tumour", "job.conf");
+
     private readonly FakeTimeProvider _clock = new();
     private readonly Dictionary<string, string> _variables = [];
     private StringWriter _output = null!;
@@ -34,7 +35,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_piped_run_prints_milestones_and_dropouts_on_standard_error()
     {
-        var exit = await Run("simulate", "job.conf");
+        var exit = await Run("simulate", Job);
 
         Assert.That(exit, Is.Zero);
         var lines = Lines(_progress);
@@ -55,7 +56,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_piped_run_with_slow_rounds_prints_each_round()
     {
-        await Run(["simulate", "job.conf"], (observer, clock) => Train(observer, clock, TimeSpan.FromSeconds(40)));
+        await Run(["simulate", Job], (observer, clock) => Train(observer, clock, TimeSpan.FromSeconds(40)));
 
         Assert.That(Lines(_progress), Has.Exactly(60).StartsWith("round "));
     }
@@ -63,24 +64,24 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_piped_run_that_ends_early_prints_its_last_round()
     {
-        await Run(["simulate", "job.conf"], TrainFourRounds);
+        await Run(["simulate", Job], TrainFourRounds);
 
         Assert.That(Lines(_progress).Skip(1).Select(line => line.Split(':')[0]),
             Is.EqualTo((string[])["round 1/60", "round 2/60", "round 4/60"]));
 
         static RunOutcome TrainFourRounds(IRunObserver observer, FakeTimeProvider clock)
         {
-            observer.Started(MadeUpRun.Header);
+            observer.Started(MadeUpSimulation.Header);
             foreach (var line in MadeUpRun.Rounds.Take(4))
                 observer.RoundClosed(line, 60);
-            return MadeUpRun.Outcome;
+            return MadeUpSimulation.Outcome;
         }
     }
 
     [Test]
     public async Task The_comparison_shows_each_model_on_the_same_held_out_patients_in_words_of_the_job()
     {
-        await Run("simulate", "job.conf");
+        await Run("simulate", Job);
 
         var lines = Lines(_output);
         Assert.That(lines[0], Is.EqualTo("breast-tumour: 60 rounds in 3.1 s."));
@@ -110,7 +111,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task The_comparison_reports_disabled_protection_clipping_and_spent_privacy()
     {
-        var outcome = MadeUpRun.Outcome with
+        var outcome = MadeUpSimulation.Outcome with
         {
             Summary = MadeUpRun.Summary with
             {
@@ -121,13 +122,13 @@ public sealed class CommandLineTests
             Warning = new Fault(TrainingFaults.TrainingRanAway, "Training ran away.", "job.training", "Check the inputs."),
         };
 
-        await Run(["simulate", "job.conf"], (_, _) => outcome);
+        await Run(["simulate", Job], (_, _) => outcome);
 
         Assert.That(Lines(_output), Is.SupersetOf((string[])
         [
             "Took part: all 5 hospitals in every round.",
             $"Warning {outcome.Warning}",
-            "Secure aggregation: off. The coordinator could read each hospital's update.",
+            "Secure aggregation: left out in this simulation. Real nodes always mask their updates.",
             "Differential privacy: patient-distributed, epsilon at most 1.001 at delta 1e-5 for one patient, "
                 + "added or removed.",
         ]));
@@ -137,19 +138,19 @@ public sealed class CommandLineTests
     [TestCase(false, 12, "60 rounds, resumed after round 12.")]
     public async Task A_finished_or_resumed_run_says_so(bool alreadyFinished, int resumedAfterRound, string expected)
     {
-        var outcome = MadeUpRun.Outcome with
+        var outcome = MadeUpSimulation.Outcome with
         {
             AlreadyFinished = alreadyFinished,
             ResumedAfterRound = resumedAfterRound,
         };
-        Assert.That(await Run(["simulate", "job.conf"], (_, _) => outcome), Is.Zero);
+        Assert.That(await Run(["simulate", Job], (_, _) => outcome), Is.Zero);
         Assert.That(Lines(_output)[0], Does.Contain(expected));
     }
 
     [Test]
     public async Task With_json_standard_output_is_the_summary_and_nothing_else()
     {
-        await Run("simulate", "job.conf", "--json");
+        await Run("simulate", Job, "--json");
 
         var document = JsonNode.Parse(_output.ToString())!.AsObject();
         var summary = JsonSerializer.SerializeToNode(MadeUpRun.Summary, ResultJson.Compact)!.AsObject();
@@ -164,12 +165,12 @@ public sealed class CommandLineTests
     public async Task Options_reach_the_simulation_and_the_last_override_wins()
     {
         await Run(
-            "simulate", "job.conf", "--data", "d", "--out", "o", "--rounds", "7", "--seed", "-3", "--fresh",
+            "simulate", Job, "--data", "d", "--out", "o", "--rounds", "7", "--seed", "-3", "--fresh",
             "--set", "job.target=d6", "--set", "job.name= a=b ");
 
         Assert.That(_asked, Is.Not.Null);
         Assert.That((_asked!.JobFile, _asked.DataDirectory, _asked.OutDirectory, _asked.Fresh),
-            Is.EqualTo(("job.conf", "d", "o", true)));
+            Is.EqualTo((Job, "d", "o", true)));
         Assert.That(_asked.Overrides.Select(pair => $"{pair.Key}={pair.Value}"), Is.EqualTo(
             (string[])["job.target=d6", "job.name=a=b", "job.seed=-3", "job.training.rounds=7"]));
     }
@@ -177,7 +178,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task Options_left_out_are_left_to_the_job()
     {
-        await Run("simulate", "job.conf");
+        await Run("simulate", Job);
 
         Assert.That((_asked!.DataDirectory, _asked.OutDirectory, _asked.Fresh, _asked.Overrides.Length),
             Is.EqualTo(((string?)null, (string?)null, false, 0)));
@@ -186,7 +187,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task All_faults_are_reported_together_with_number_place_and_remedy()
     {
-        var exit = await Run(["simulate", "job.conf"], (_, _) => throw TwoFaults());
+        var exit = await Run(["simulate", Job], (_, _) => throw TwoFaults());
 
         Assert.That(exit, Is.EqualTo(2));
         Assert.That(Lines(_progress), Is.EqualTo((string[])
@@ -203,7 +204,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task With_json_faults_are_one_document_on_standard_output()
     {
-        var exit = await Run(["simulate", "job.conf", "--json"], (_, _) => throw TwoFaults());
+        var exit = await Run(["simulate", Job, "--json"], (_, _) => throw TwoFaults());
 
         Assert.That(exit, Is.EqualTo(2));
         var expected = JsonNode.Parse("""
@@ -241,7 +242,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_mistake_on_a_command_line_with_json_is_reported_in_json()
     {
-        Assert.That(await Run("simulate", "--json", "job.conf", "--sed"), Is.EqualTo(4));
+        Assert.That(await Run("simulate", "--json", Job, "--sed"), Is.EqualTo(4));
         Assert.That((string?)JsonNode.Parse(_output.ToString())!["error"]!["faults"]![0]!["code"],
             Is.EqualTo("FA-1010"));
         Assert.That(_progress.ToString(), Is.Empty);
@@ -251,7 +252,7 @@ public sealed class CommandLineTests
     public async Task An_unforeseen_exception_is_reported_without_its_text_and_without_a_trace()
     {
         var exit =
-            await Run(["simulate", "job.conf"], (_, _) => throw new InvalidOperationException("patient 17 has 3"));
+            await Run(["simulate", Job], (_, _) => throw new InvalidOperationException("patient 17 has 3"));
 
         Assert.That(exit, Is.EqualTo(1));
         Assert.That(Lines(_progress), Has.Length.EqualTo(2));
@@ -263,7 +264,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task An_unforeseen_exception_about_a_file_keeps_its_text()
     {
-        await Run(["simulate", "job.conf"], (_, _) => throw new IOException("No space left on device : '/full/x'"));
+        await Run(["simulate", Job], (_, _) => throw new IOException("No space left on device : '/full/x'"));
         Assert.That(_progress.ToString(), Does.Contain("No space left on device : '/full/x'"));
     }
 
@@ -272,13 +273,13 @@ public sealed class CommandLineTests
     {
         _variables["FEDACTORS_TRACE"] = "1";
         Assert.ThrowsAsync<InvalidOperationException>(() =>
-            Run(["simulate", "job.conf"], (_, _) => throw new InvalidOperationException()));
+            Run(["simulate", Job], (_, _) => throw new InvalidOperationException()));
     }
 
     [Test]
     public async Task An_interrupted_run_says_that_it_can_go_on()
     {
-        Assert.That(await Run(["simulate", "job.conf"], (_, _) => throw new OperationCanceledException()),
+        Assert.That(await Run(["simulate", Job], (_, _) => throw new OperationCanceledException()),
             Is.EqualTo(1));
         Assert.That(_progress.ToString(), Does.StartWith("FA-4006").And.Contain("Run the same command again"));
     }
@@ -315,7 +316,7 @@ public sealed class CommandLineTests
     public async Task A_broken_pipe_is_not_a_failure()
     {
         const int brokenPipe = 32;
-        Assert.That(await Run(["simulate", "job.conf"], (_, _) => throw new IOException("Broken pipe", brokenPipe)),
+        Assert.That(await Run(["simulate", Job], (_, _) => throw new IOException("Broken pipe", brokenPipe)),
             Is.Zero);
         Assert.That(_progress.ToString(), Is.Empty);
     }
@@ -323,7 +324,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_terminal_shows_the_last_rounds_in_a_live_table()
     {
-        var exit = await Run(["simulate", "job.conf"], Train, live: true);
+        var exit = await Run(["simulate", Job], Train, live: true);
 
         Assert.That(exit, Is.Zero);
         var last = _progress.ToString().Split("breast-tumour: fedavg")[^1];
@@ -340,7 +341,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_terminal_is_redrawn_at_most_a_dozen_times_a_second()
     {
-        await Run(["simulate", "job.conf"], (observer, clock) =>
+        await Run(["simulate", Job], (observer, clock) =>
             Train(observer, clock, TimeSpan.FromMilliseconds(1)), live: true);
 
         Assert.That(_progress.ToString().Split("breast-tumour: fedavg"), Has.Length.LessThanOrEqualTo(3));
@@ -350,7 +351,7 @@ public sealed class CommandLineTests
     [Test]
     public async Task A_fault_before_the_first_round_draws_no_table()
     {
-        await Run(["simulate", "job.conf"], (_, _) => throw TwoFaults(), live: true);
+        await Run(["simulate", Job], (_, _) => throw TwoFaults(), live: true);
         Assert.That(_progress.ToString(), Does.Not.Contain("AUROC").And.Contain("FA-1005"));
     }
 
@@ -374,7 +375,7 @@ public sealed class CommandLineTests
                 _variables.GetValueOrDefault(name), _clock);
         return await new AllCommands(
             terminal,
-            (options, observer, _) =>
+            (_, options, observer, _) =>
             {
                 _asked = options;
                 return Task.FromResult(train(observer, _clock));
@@ -386,13 +387,13 @@ public sealed class CommandLineTests
 
     private static RunOutcome Train(IRunObserver observer, FakeTimeProvider clock, TimeSpan perRound)
     {
-        observer.Started(MadeUpRun.Header);
+        observer.Started(MadeUpSimulation.Header);
         foreach (var line in MadeUpRun.Rounds)
         {
             clock.Advance(perRound);
             observer.RoundClosed(line, 60);
         }
-        return MadeUpRun.Outcome;
+        return MadeUpSimulation.Outcome;
     }
 
     private static FaultException TwoFaults() => new(

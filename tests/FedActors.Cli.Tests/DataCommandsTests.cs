@@ -94,7 +94,7 @@ public sealed class DataCommandsTests
     {
         var inputs = string.Join(", ", Enumerable.Range(1, 8).Select(k => $"hash(range * {2 * k + 31}) % 1000 / 290 + 12 * (range % 125 = 0)::INT AS x{k}"));
         File.WriteAllText(In("job.conf"), $$"""
-            job { name = risk, target = sick, secure-aggregation.enabled = off
+            job { name = risk, target = sick
               data.query = "SELECT 'h' || range % 3 AS hospital, {{inputs}}, range % 625 IN (0, 125) OR range % 1999 = 7 AS sick FROM range(20000)" }
             """);
         Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
@@ -177,7 +177,7 @@ public sealed class DataCommandsTests
         Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
         Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"), Does.Contain("60 rows, 2 columns"));
         Run("simulate", In("job.conf"), "--set", "job.analysis=describe", "--out", In("out"));
-        Assert.That(File.ReadAllText(In("job.conf")), Does.Contain("true) AS hospital").And.Contain("cohort.minimum = 2"));
+        Assert.That(File.ReadAllText(In("job.conf")), Does.Contain("true) AS hospital").And.Not.Contain("cohort.minimum"));
     }
 
     [Test]

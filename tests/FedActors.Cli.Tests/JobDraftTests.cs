@@ -1,8 +1,8 @@
-using FedActors.Analyses.Training;
-using FedActors.Core.Dictionaries;
+using FedActors.Analyses.Models;
+using FedActors.Data.Sections;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
-using FedActors.Simulation;
+using FedActors.Simulation.Patients;
 
 namespace FedActors.Cli.Tests;
 
@@ -60,7 +60,8 @@ public sealed class JobDraftTests
     {
         Draft($"{Usual}, {Died}, (31 + range % 58) / 100 AS ratio", "--target died");
 
-        var numbers = DictionaryFile.Read(In("job.dictionary.conf")).Entries.Where(one => one.Type == ColumnType.Number);
+        var dictionary = DictionaryFile.Read(In("job.dictionary.conf"), DictionarySection.Read);
+        var numbers = dictionary.Entries.Where(one => one.Type == ColumnType.Number);
 
         Assert.That(numbers.Select(one => $"{one.Minimum} {one.Maximum} {one.Step}"), Is.EqualTo(["10 100 1", "0.3 0.9 0.01"]));
     }

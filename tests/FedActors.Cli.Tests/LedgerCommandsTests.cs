@@ -269,7 +269,7 @@ public sealed class LedgerCommandsTests
             Terminal.ConsoleOn(_output, plain: true, colours: false),
             Terminal.ConsoleOn(_progress, plain: true, colours: false), IsLive: false,
             _ => null, TimeProvider.System);
-        return new AllCommands(terminal, (_, _, _) => throw new InvalidOperationException("Nobody trains here."))
+        return new AllCommands(terminal, (_, _, _, _) => throw new InvalidOperationException("Nobody trains here."))
             .RunAsync(arguments);
     }
 }

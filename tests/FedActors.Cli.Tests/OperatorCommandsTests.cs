@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
 using FedActors.Hub.Scheduling;
 using FedActors.Simulation.Rehearsals;
 
@@ -81,7 +82,7 @@ public sealed class OperatorCommandsTests
             Assert.That(Fedactors.Run([.. submit, "--node", at]).Error, Does.StartWith("FA-7206"));
             Assert.That(Fedactors.Run([.. submit, .. rita]).Error,
                 Does.Contain("job.data.query is not sent").And.Contain("job.where"));
-            Assert.That(JobSubmission.Of(File.ReadAllText(job), job, _ => default).Text, Does.Not.Contain("secret"));
+            Assert.That(JobFile.Open(job, []).Compile().Settings, Does.Not.Contain("secret"));
             Assert.That(
                 JsonNode.Parse(Done([.. submit, .. rita, "--json"]))!["accepted"]!.GetValue<bool>(),
                 Is.True);
@@ -123,8 +124,8 @@ public sealed class OperatorCommandsTests
         await federation.SubmitAsync("plain");
 
         var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(30));
-        Assert.That(Preparation.Of(FederationJob.Parse(view.Jobs[0].Job.Signed.Text, job).Model).Inputs.Single().Column,
-            Is.EqualTo("größe (m.)"));
+        var training = TrainKind.Bind(JobContext.Read(view.Jobs[0].Job.Signed.Job));
+        Assert.That(training.Model.Preparation.Inputs.Single().Column, Is.EqualTo("größe (m.)"));
     }
 
     [Test]

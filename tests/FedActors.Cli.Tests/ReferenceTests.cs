@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using FedActors.CommandLine;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Simulation;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Cli.Tests;
 

@@ -104,7 +104,6 @@ public sealed class ReleaseCommandsTests : IDisposable
         Attempt = 1,
         Columns = ["age", "sex"],
         Step = "train",
-        Secure = true,
         Noise = "off",
         Bytes = 8,
         Partners = ["milan", "paris"],

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.CommandLine;
-using FedActors.Core.Faults;
+using FedActors.Client.Connection;
+using FedActors.Client.Results;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -52,15 +53,6 @@ public sealed class ResultCommandsTests
             .And.Contain("Not covered mine.csv").And.Contain("does not prove that the hub added honestly"));
         Assert.That($"{document["computed"]!.ToJsonString()} {document["missing"]!.ToJsonString()}",
             Is.EqualTo("""["berlin"] ["paris"]"""));
-    }
-
-    [Test]
-    public void With_plain_sums_the_signatures_attest_only_participation()
-    {
-        Export(_office, ResultVerdict.PlainSums);
-
-        Assert.That(Verify(_office, AcceptMissing).Output,
-            Does.StartWith("The signatures are verified. They attest only participation"));
     }
 
     [TestCase("result.json")]
@@ -229,7 +221,7 @@ public sealed class ResultCommandsTests
         var plan = PlanModel();
         var weights = GlobalModel.Of([.. Enumerable.Repeat(0.5, plan.Model.Layout.Length)]);
         string[] names = ["berlin", "milan", "paris"];
-        var result = new JobResult("fit", "train", [.. names]).WithModel(plan).WithWeights(weights) with
+        var result = new JobResult("fit", "train", [.. names]).WithModel(plan).WithWeights(plan, weights) with
         {
             Terms = [new JobResult.Term("age", 0.5, 0.1, 0.3, 0.7, 0.01)],
         };
@@ -237,7 +229,7 @@ public sealed class ResultCommandsTests
         var proposed = MadeUpStudy.Plan(Hospitals) with { People = [LocalFederation.Researcher] };
         var study = SignedStudy.Sign(
             office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
-        var job = SignedJob.Sign(study.Hash, "job { }", LocalFederation.Researcher, researcher.SiteKey);
+        var job = SignedJob.Sign(study.Hash, MadeUpStudy.Job, LocalFederation.Researcher, researcher.SiteKey);
         var claim = new ResultClaim(study, job, Digest.Of(result.ToBytes()), weights.Hash);
         var answers = Hospitals.Select((hospital, index) => index < verdicts.Length
             ? Sign(office, claim, hospital, verdicts[index])
@@ -246,9 +238,8 @@ public sealed class ResultCommandsTests
         var signed = new SignedResult(
             result.ToBytes(), new(new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes])));
         var notes = new StringBuilder();
-        var console = Terminal.ConsoleOn(new StringWriter(notes), plain: true, colours: false);
-        var terminal = new Terminal(console, console, IsLive: false, _ => null, TimeProvider.System);
-        new ResultExport(result, weights, signed).Write(_folder, terminal);
+        var log = new ProgressLog(line => notes.AppendLine(line), TimeProvider.System);
+        new ResultExport(result, weights, signed).Write(_folder, log);
         _notes = notes.ToString();
     }
 
@@ -258,9 +249,9 @@ public sealed class ResultCommandsTests
         return new ResultAnswer(hospital, verdict, "", Link: default, Signature: default).Sign(claim, identity.SiteKey);
     }
 
-    private static JobPlan PlanModel()
+    private static TrainingJob PlanModel()
     {
-        var plan = Plans.Small(1);
+        var plan = Plans.Small(1).Bind();
         var inputs = plan.Model.Features.Select(column =>
             new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
         return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));

@@ -95,9 +95,6 @@ public sealed class PrivacyRunTests
         "job.training.algorithm=newton")]
     [TestCase("FA-6033", "batch", "--set", "job.privacy.mode=patient-local", "--set", "job.privacy.epsilon=1", "--set",
         "job.training.batch-size=8")]
-    [TestCase("FA-6033", "secure", "--set", "job.privacy.mode=patient-distributed", "--set", "job.privacy.epsilon=1",
-        "--set",
-        "job.training.local-steps=1", "--set", "job.secure-aggregation.enabled=off")]
     public void Unusable_privacy_settings_are_refused_before_training(string code, string says, params string[] set)
     {
         var (exit, _, error) = Fedactors.RunHere(["simulate", Job, "--out", Out, .. set]);

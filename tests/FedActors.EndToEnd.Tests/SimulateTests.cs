@@ -37,6 +37,7 @@ public sealed class SimulateTests
         Assert.That(summary.GetProperty("alone").GetProperty("mean").GetProperty("accuracy").GetDouble(),
             Is.EqualTo(.8374).Within(.0005));
         Assert.That(File.ReadAllLines(Path.Combine(Out(), "rounds.jsonl")), Has.Length.EqualTo(60));
+        Assert.That(output + error, Does.Not.Contain("job simulation."), "the hub's log is not shown");
     }
 
     [Test]
@@ -66,20 +67,26 @@ public sealed class SimulateTests
             Is.EqualTo((4, 1, 1)));
     }
 
-    [Test]
-    public void The_main_job_has_the_same_model_after_each_round_with_secure_sums_as_with_plain_ones()
+    [TestCase(2, "Real nodes need 3 hospitals")]
+    [TestCase(33, "Masks for 33 hospitals")]
+    public void A_simulation_that_leaves_out_masks_says_so_everywhere(int hospitals, string note)
     {
-        foreach (var sums in new[] { "on", "off" })
-        {
-            var (exit, _, error) = Fedactors.RunHere(
-                "simulate", Job, "--out", Out(sums), "--set", $"job.secure-aggregation.enabled={sums}");
-            Assert.That(exit, Is.Zero, error);
-            Assert.That(Summary(sums).GetProperty("secureAggregation").GetProperty("enabled").GetBoolean(),
-                Is.EqualTo(sums == "on"));
-        }
+        var job = Path.Combine(_folder, "job.conf");
+        File.WriteAllText(job, $$"""
+            job {
+              name = wards, target = sick, training { algorithm = fedavg, rounds = 2 }
+              data.query = "SELECT 'h' || range % {{hospitals}} AS hospital, range % 47 AS age, range % 5 = 0 AS sick FROM range(2000)"
+            }
+            """);
 
-        Assert.That(Models("on"), Has.Count.EqualTo(60).And.Unique);
-        Assert.That(Models("on"), Is.EqualTo(Models("off")));
+        var (exit, output, error) = Fedactors.Run("simulate", job, "--no-comparison", "--out", Out());
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(error, Does.Contain(note).And.Not.Contain("akka://"));
+        Assert.That(output, Does.Contain("Secure aggregation: left out in this simulation."));
+        using var result = JsonDocument.Parse(File.ReadAllText(Path.Combine(Out(), "result.json")));
+        foreach (var document in (JsonElement[])[Summary(), result.RootElement])
+            Assert.That(document.GetProperty("secureAggregation").GetProperty("enabled").GetBoolean(), Is.False);
     }
 
     [Test]
@@ -87,7 +94,7 @@ public sealed class SimulateTests
     {
         var (exit, _, error) = Fedactors.RunHere(
             "simulate", Job, "--out", Out(), "--set", "job.evaluation.keep=best", "--set",
-            "job.secure-aggregation.enabled=off");
+            "job.evaluation.by-hospitals=off");
         Assert.That(exit, Is.EqualTo(4));
         Assert.That(error, Does.Contain("FA-1008").And.Contain("job.evaluation.keep"));
     }
@@ -116,8 +123,7 @@ public sealed class SimulateTests
     }
 
     [TestCase("job.training.algorithm=fedavg", 1, 2, 13, 27, 39)]
-    [TestCase("job.training.algorithm=scaffold", 13)]
-    [TestCase("job.training.local-layers=[bias]", 13)]
+    [TestCase("job.training.algorithm=fedadam", 13)]
     public void A_run_that_is_killed_in_any_round_resumes_to_the_model_of_an_undisturbed_run(
         string strategy, params int[] rounds)
     {
@@ -147,15 +153,10 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void Strategies_and_rules_of_the_contract_learn_the_main_job([Values(
-        "fedadagrad", "scaffold", "krum", "norm-bound")] string algorithm)
+    public void Other_strategies_learn_the_main_job([Values("fedadagrad", "fedprox")] string algorithm)
     {
-        var rule = algorithm.Contains('-') || algorithm is "median" or "krum";
-        string[] plain = rule ? ["--set", "job.secure-aggregation.enabled=off"] : [];
-        var (exit, _, error) = Fedactors.RunHere([
-            "simulate", Job, "--rounds", "20", "--set", $"job.training.algorithm={algorithm}", .. plain,
-            "--out", Out(),
-        ]);
+        var (exit, _, error) = Fedactors.RunHere(
+            "simulate", Job, "--rounds", "20", "--set", $"job.training.algorithm={algorithm}", "--out", Out());
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(Summary().GetProperty("algorithm").GetString(), Is.EqualTo(algorithm));
@@ -262,25 +263,17 @@ public sealed class SimulateTests
 
     [TestCase("FA-1001", "nowhere.conf", "simulate", "nowhere.conf")]
     [TestCase("FA-1005", "job.training.rounds", "simulate", Job, "--rounds", "0")]
-    [TestCase("FA-1007", "job.evaluation.metric", "simulate", Job, "--set", "job.evaluation.metric=f1-score")]
+    [TestCase("FA-1040", "job.evaluation.metric", "simulate", Job, "--set", "job.evaluation.metric=f1-score")]
     [TestCase("FA-1003", "local-steps", "simulate", Job, "--set", "job.training.local-step=3")]
-    [TestCase("FA-1008", "job.cohort.minimum", "simulate", Job, "--set", "job.cohort.minimum=2", "--set",
-        "job.secure-aggregation.enabled=on")]
+    [TestCase("FA-1008", "job.cohort.minimum", "simulate", Job, "--set", "job.cohort.minimum=2")]
     [TestCase("FA-1005", "job.cohort.minimum", "simulate", Job, "--set", "job.cohort.minimum=6")]
     [TestCase("FA-2009", "job.cohort.require", "simulate", Job, "--set", "job.cohort.require=[rome]")]
     [TestCase("FA-1005", "job.secure-aggregation.weight-cap", "simulate", Job, "--set",
         "job.secure-aggregation.weight-cap=39")]
     [TestCase("FA-1008", "job.secure-aggregation.ring-bits", "simulate", Job, "--set",
         "job.secure-aggregation.weight-cap=16000000")]
-    [TestCase("FA-1050", "job.training.algorithm", "simulate", Job, "--set", "job.training.algorithm=krum")]
-    [TestCase("FA-1008", "job.training.faulty", "simulate", Job, "--set", "job.training.algorithm=krum", "--set",
-        "job.secure-aggregation.enabled=off",
-        "--set", "job.training.faulty=2")]
-    [TestCase("FA-1007", "Did you mean 'bias'?", "simulate", Job, "--set", "job.training.local-layers=[bais]")]
-    [TestCase("FA-1008", "job.training.local-layers", "simulate", Job, "--set",
-        "job.training.local-layers=[weights,bias]")]
-    [TestCase("FA-1008", "scaffold", "simulate", Job, "--set", "job.training.algorithm=scaffold", "--set",
-        "job.training.local-layers=[bias]")]
+    [TestCase("FA-1007", "was removed", "simulate", Job, "--set", "job.training.algorithm=krum")]
+    [TestCase("FA-1003", "was removed", "simulate", Job, "--set", "job.secure-aggregation.enabled=off")]
     [TestCase("FA-2001", "nobody.csv", "simulate", Job, "--set", "job.data.query=SELECT * FROM 'nobody.csv'")]
     [TestCase("FA-2010", "SHA-256", "simulate", "samples/stroke/job.conf")]
     [TestCase("FA-2010", "SHA-256", "simulate", "samples/heart-disease/job.conf")]

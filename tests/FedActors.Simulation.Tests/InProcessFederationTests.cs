@@ -1,26 +1,30 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Client.Faults;
 using FedActors.Core.Faults;
-using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Simulation.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Comparisons;
+using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Tests;
 
+[Category("Slow")]
 public sealed class InProcessFederationTests
 {
     private string _folder = "";
-    private JobProtocol.JobFinished? _finished;
+    private FinishedJob? _finished;
 
     [SetUp]
     public void MakeFolder() => _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
@@ -33,54 +37,43 @@ public sealed class InProcessFederationTests
     [TestCase(Algorithm.FedAvgM, true)]
     [TestCase(Algorithm.FedAdam, true)]
     [TestCase(Algorithm.FedAdagrad, false)]
-    [TestCase(Algorithm.Scaffold, false)]
-    [TestCase(Algorithm.Scaffold, true)]
-    [TestCase(Algorithm.FedProx, true, "bias")]
-    [TestCase(Algorithm.FedYogi, false, "weights")]
-    public async Task Every_committed_model_equals_the_integer_oracle(
-        Algorithm algorithm, bool secure, params string[] localLayers)
+    [TestCase(Algorithm.FedProx, true)]
+    [TestCase(Algorithm.FedYogi, false)]
+    public async Task Every_committed_model_equals_the_integer_oracle(Algorithm algorithm, bool masks)
     {
-        var plan = Plans.Small(algorithm: algorithm, secure: secure, localLayers: localLayers);
+        var plan = Plans.Small(algorithm: algorithm);
         var sites = Plans.Sites();
 
-        var records = await Run(plan, sites);
+        var records = await Run(plan, sites, masks: masks);
 
-        Assert.That(records.Select(record => record.Model), Is.EqualTo(Oracle(plan, sites)));
+        Assert.That(records.Select(record => record.Model), Is.EqualTo(Oracle(plan.Bind(), sites)));
         Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
     }
 
     [TestCase(Algorithm.FedAvg, false)]
     [TestCase(Algorithm.FedAvg, true)]
     [TestCase(Algorithm.FedYogi, false)]
-    [TestCase(Algorithm.Scaffold, false)]
-    [TestCase(Algorithm.Scaffold, true)]
-    [TestCase(Algorithm.Krum, false)]
-    [TestCase(Algorithm.FedAvgM, true, "bias")]
-    public async Task A_run_that_is_stopped_between_rounds_goes_on_to_the_same_model(
-        Algorithm algorithm, bool secure, params string[] localLayers)
+    [TestCase(Algorithm.FedAvgM, true)]
+    public async Task A_run_that_is_stopped_between_rounds_goes_on_to_the_same_model(Algorithm algorithm, bool masks)
     {
         var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 6, algorithm: algorithm, secure: secure, localLayers: localLayers);
-        var undisturbed = await Run(plan, sites, "undisturbed");
-        await RunTwoRounds(plan, sites);
+        var plan = Plans.Small(rounds: 6, algorithm: algorithm);
+        var undisturbed = await Run(plan, sites, "undisturbed", masks: masks);
+        RunTwoRounds(plan, sites, masks);
 
-        var resumed = await Run(plan, sites);
+        var resumed = await Run(plan, sites, masks: masks);
 
         Assert.That(resumed.Select(record => record.Model), Is.EqualTo(undisturbed.Select(record => record.Model)));
     }
 
     [Test]
-    public async Task A_loss_beyond_the_range_arrives_and_shortens_no_update([Values] bool secure)
+    public async Task A_loss_beyond_the_range_arrives_and_shortens_no_update([Values] bool masks)
     {
         // The initial model has a loss of log 2 on every patient. The small steps keep the updates within the range.
-        var small = Plans.Small(rounds: 1, secure: secure);
-        var plan = small with
-        {
-            SecureAggregation = small.SecureAggregation with { Range = 0.5 },
-            Training = small.Training with { LearningRate = 0.01 },
-        };
+        var plan = Plans.Small(rounds: 1).WithSums(sums => sums with { Range = 0.5 })
+            .WithTraining(training => training with { LearningRate = 0.01 });
 
-        var record = (await Run(plan, Plans.Sites())).Single();
+        var record = (await Run(plan, Plans.Sites(), masks: masks)).Single();
 
         Assert.That(record.Loss, Is.EqualTo(Math.Log(2)).Within(1e-11));
         Assert.That((record.Shortened, record.Failed), Is.EqualTo((0, 0)));
@@ -88,19 +81,12 @@ public sealed class InProcessFederationTests
 
     [Test]
     public async Task A_hospital_whose_training_fails_keeps_its_weight_and_is_counted_as_a_failure_in_the_sum(
-        [Values] bool secure, [Values(Algorithm.FedAvg, Algorithm.Scaffold, Algorithm.Median)] Algorithm algorithm)
+        [Values] bool masks)
     {
-        if (secure && algorithm == Algorithm.Median)
-            return;
         var sites = Plans.Sites();
         sites[3] = sites[3] with { Patients = InAnotherUnit(sites[3].Patients) };
-        var small = Plans.Small(rounds: 3, secure: secure, algorithm: algorithm);
 
-        var records = await Run(small with
-        {
-            Model = small.Model with { Kind = ModelKind.Mlp, Hidden = [5] },
-            Evaluation = ByHospitals,
-        }, sites);
+        var records = await Run(Perceptron.WithEvaluation(_ => ByHospitals), sites, masks: masks);
 
         foreach (var record in records)
         {
@@ -112,13 +98,16 @@ public sealed class InProcessFederationTests
     }
 
     private static readonly EvaluationPlan ByHospitals =
-        new(Every: 2, Metric.LogLoss, ByHospitals: true, MinimumPatients: 13);
+        new() { Every = 2, Metric = "log-loss", MinimumPatients = 13 };
+
+    private static SmallJob Perceptron =>
+        Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5] });
 
     [Test]
-    public async Task All_hospitals_evaluate_the_model_with_which_a_round_begins()
+    public async Task All_hospitals_evaluate_the_model_with_which_a_round_begins([Values] bool masks)
     {
         var sites = Plans.Sites();
-        var records = await Run(Plans.Small(rounds: 4, secure: true) with { Evaluation = ByHospitals }, sites);
+        var records = await Run(Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals), sites, masks: masks);
 
         Assert.That(records.Select(record => record.ByHospitals?.Hospitals),
             Is.EqualTo(new int?[] { 5, null, 5, null }));
@@ -137,17 +126,48 @@ public sealed class InProcessFederationTests
     public async Task Evaluation_by_hospitals_changes_no_model()
     {
         var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 3, secure: true);
-        var counted = await Run(plan with { Evaluation = ByHospitals }, sites, "counted");
+        var plan = Plans.Small(rounds: 3);
+        var counted = await Run(plan.WithEvaluation(_ => ByHospitals), sites, "counted");
         var uncounted = await Run(plan, sites, "uncounted");
         Assert.That(counted.Select(record => record.Model), Is.EqualTo(uncounted.Select(record => record.Model)));
     }
 
-    [Test]
-    public async Task With_plain_sums_hospitals_do_not_evaluate()
+    [TestCase(2, false)]
+    [TestCase(3, true)]
+    [TestCase(FederationSetup.MostMasked + 1, false)]
+    public async Task The_result_says_whether_the_number_of_hospitals_allowed_masks(int hospitals, bool hasMasks)
     {
-        var records = await Run(Plans.Small(rounds: 1) with { Evaluation = ByHospitals }, Plans.Sites());
-        Assert.That(records.Single().ByHospitals, Is.Null);
+        var plan = Plans.Small(rounds: 1, minimum: hospitals);
+
+        var finished = await MadeUpSites.TrainAsync(plan, Plans.Sites(hospitals), MadeUpSites.Setup);
+
+        Assert.That(finished.Rounds.Single().Included, Has.Length.EqualTo(hospitals));
+        Assert.That(finished.Result.SecureAggregation!.Enabled, Is.EqualTo(hasMasks));
+    }
+
+    [Test]
+    public async Task Sums_without_masks_are_the_same_integers()
+    {
+        var plan = Plans.Small().WithEvaluation(_ => ByHospitals);
+
+        var masked = await Run(plan, Plans.Sites(), "masked");
+        var unmasked = await Run(plan, Plans.Sites(), "unmasked", masks: false);
+
+        Assert.That(unmasked.Select(record => record.Sum), Is.EqualTo(masked.Select(record => record.Sum)));
+    }
+
+    [Test]
+    public async Task A_resumed_run_and_a_finished_one_have_the_held_out_metrics_of_earlier_rounds()
+    {
+        var plan = Plans.Small(rounds: 4);
+        RunTwoRounds(plan, Plans.Sites());
+
+        var resumed = await Run(plan, Plans.Sites());
+        var finished = await Run(plan, Plans.Sites());
+
+        var metrics = resumed.Select(record => HeldOutEvaluation.FindMetrics(record)?.LogLoss).ToList();
+        Assert.That(metrics.Select(loss => loss is not null), Is.EqualTo([false, true, false, true]));
+        Assert.That(finished.Select(record => HeldOutEvaluation.FindMetrics(record)?.LogLoss), Is.EqualTo(metrics));
     }
 
     [Test]
@@ -156,36 +176,31 @@ public sealed class InProcessFederationTests
     {
         // Such steps overshoot: the loss rises from the first round on, and the initial model stays the best.
         var sites = Plans.Sites();
-        var plan = Plans.Small(rounds: 9, secure: true) with
-        {
-            Evaluation = ByHospitals with { Every = 1, Keep = KeptModel.Best, Patience = 3 },
-            Training = Plans.Small().Training with { Rounds = 9, LearningRate = 60 },
-        };
+        var plan = Plans.Small(rounds: 9)
+            .WithEvaluation(_ => ByHospitals with { Every = 1, Keep = KeptModel.Best, Patience = 3 })
+            .WithTraining(training => training with { LearningRate = 60 });
         if (stopped)
-            await RunTwoRounds(plan, sites);
+            RunTwoRounds(plan, sites);
 
         var records = await Run(plan, sites);
 
         var best = records.MinBy(record => record.ByHospitals!.LogLoss)!.Id.Round - 1;
         Assert.That(records, Has.Length.EqualTo(best + 1 + 3));
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
-        Assert.That(_finished.Model, Is.EqualTo(GlobalModel.Of(FinalWeights.AsSpan()).Hash));
-        Assert.That(_finished.Model,
+        Assert.That(_finished.Weights.Hash, Is.EqualTo(GlobalModel.Of(FinalWeights.AsSpan()).Hash));
+        Assert.That(_finished.Weights.Hash,
             Is.EqualTo(best == 0 ? GlobalModel.Of([0, 0, 0, 0, 0]).Hash : records[best - 1].Model));
     }
 
     [Test]
     public async Task A_job_that_improves_in_every_round_keeps_the_model_of_its_last_requested_round()
     {
-        var plan = Plans.Small(rounds: 4, secure: true) with
-        {
-            Evaluation = ByHospitals with { Keep = KeptModel.Best },
-        };
+        var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals with { Keep = KeptModel.Best });
 
         var records = await Run(plan, Plans.Sites());
 
         Assert.That((records.Length, _finished!.Result.KeptRound), Is.EqualTo((5, 4)));
-        Assert.That(_finished.Model, Is.EqualTo(records[3].Model));
+        Assert.That(_finished.Weights.Hash, Is.EqualTo(records[3].Model));
     }
 
     [Test]
@@ -196,29 +211,15 @@ public sealed class InProcessFederationTests
         var sites = Plans.Sites();
         for (var i = 0; i < sites.Length; i++)
             sites[i] = sites[i] with { Patients = OfKind(outcome, sites[i].Patients) };
-        var small = Plans.Small(rounds: 4, secure: true);
-        var plan = small with
-        {
-            Model = small.Model with
-            {
-                Kind = kind,
-                Outcome = outcome,
-                Classes = outcome == OutcomeKind.Class ? ["a", "b"] : [],
-            },
-            Evaluation = ByHospitals with
-            {
-                Every = 1,
-                MinimumPatients = 1,
-                Keep = KeptModel.Best,
-                Metric = ModelRules.MetricsOf(outcome)[0],
-            },
-        };
+        var small = WithTargetFor(kind, Plans.Small(rounds: 4)).WithModel(model => model with { Kind = kind })
+            .WithEvaluation(_ => new EvaluationPlan { Every = 1, MinimumPatients = 1, Keep = KeptModel.Best });
+        var plan = small.Bind();
 
-        var records = await Run(plan, sites);
+        var records = await Run(small, sites);
 
         // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
-        var sign = plan.Evaluation.Metric.IsHigherBetter ? 1 : -1;
-        var best = records.MaxBy(record => sign * record.ByHospitals!.Of(plan.Evaluation.Metric))!.Id.Round - 1;
+        var sign = plan.Metric.IsHigherBetter ? 1 : -1;
+        var best = records.MaxBy(record => sign * record.ByHospitals!.Of(plan.Metric))!.Id.Round - 1;
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         var counted = records[best].ByHospitals!;
         Assert.That((counted.Hospitals, counted.N),
@@ -234,17 +235,16 @@ public sealed class InProcessFederationTests
         var judged = ModelEvaluation.Of(model.Predict(
             FinalWeights.AsSpan(), PatientTable.Concat([.. sites.Select(site => site.Patients)])));
         var error = counted.AurocError ?? counted.RmseError!.Value;
-        Assert.That(counted.Of(plan.Evaluation.Metric),
-            Is.EqualTo(judged.Of(plan.Evaluation.Metric)).Within(error + 1e-12));
+        Assert.That(counted.Of(plan.Metric),
+            Is.EqualTo(judged.Of(plan.Metric)).Within(error + 1e-12));
     }
 
     [Test]
     public async Task A_model_whose_answers_are_no_numbers_is_not_committed_and_the_last_good_model_stays()
     {
-        var (sites, small) = (Plans.Sites(), Plans.Small(rounds: 3));
-        var plan = small with { Model = small.Model with { Kind = ModelKind.Mlp, Hidden = [5] } };
+        var (sites, plan) = (Plans.Sites(), Perceptron);
         var good = await Run(plan, sites, "undisturbed");
-        await RunTwoRounds(plan, sites);
+        RunTwoRounds(plan, sites);
 
         var failure = Assert.ThrowsAsync<FaultException>(() =>
             Run(plan, sites, judged: InAnotherUnit(sites[0].Patients)))!;
@@ -252,7 +252,7 @@ public sealed class InProcessFederationTests
         Assert.That(failure.Message,
             Does.Contain("FA-4004").And.Contain("Round 3").And.Contain("job.training.learning-rate"));
         await Run(plan, sites);
-        Assert.That(_finished!.Model, Is.EqualTo(good[^1].Model));
+        Assert.That(_finished!.Weights.Hash, Is.EqualTo(good[^1].Model));
     }
 
     [Test]
@@ -289,9 +289,9 @@ public sealed class InProcessFederationTests
         var data = new FederatedData(
             [.. sites.Select(site => new HospitalData(site.Hospital, site.Patients, sites[0].Patients))],
             sites[0].Patients);
-        var small = Plans.Small();
+        var plan = Plans.Small().WithTraining(training => training with { L2 = 0 });
 
-        var baselines = Baselines.Of(data, small with { Training = small.Training with { L2 = 0 } });
+        var baselines = Baselines.Of(data, plan.Bind());
 
         Assert.That(baselines.Alone.Where(one => one.Metrics is null).Select(one => $"{one.Hospital}"),
             Is.EqualTo((string[])["h03"]));
@@ -314,6 +314,16 @@ public sealed class InProcessFederationTests
         return new PatientTable(patients.FeatureNames, values, patients.Labels.ToArray());
     }
 
+    private static SmallJob WithTargetFor(ModelKind kind, SmallJob job) => kind switch
+    {
+        ModelKind.Softmax => job.WithTarget(new TargetSettings { Column = "y", Classes = ["a", "b"] },
+            new DeclaredColumn("y", ColumnType.Category) { Values = ["a", "b"] }),
+        ModelKind.Cox => job.WithTarget(
+            new TargetSettings { Time = "days", Event = "y" }, new DeclaredColumn("days", ColumnType.Number)),
+        _ => job.WithTarget(
+            new TargetSettings { Column = "y", Centre = 0, Scale = 1 }, new DeclaredColumn("y", ColumnType.Number)),
+    };
+
     // The same patients, with an outcome derived from their first feature.
     private static PatientTable OfKind(OutcomeKind outcome, PatientTable patients)
     {
@@ -327,63 +337,18 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_robust_rule_gives_the_same_model_through_the_actors_as_when_called_directly(
-        [Values(Algorithm.Median, Algorithm.TrimmedMean, Algorithm.Krum, Algorithm.MultiKrum, Algorithm.GeometricMedian,
-            Algorithm.NormBound)]
-        Algorithm rule)
-    {
-        var (plan, sites) = (Plans.Small(rounds: 2, algorithm: rule, minimum: 5), Plans.Sites());
-
-        var records = await Run(plan, sites);
-
-        var (model, parameters) = (ModelCatalog.Create(plan.Model), new double[5]);
-        foreach (var record in records)
-        {
-            var updates = sites.Select(site =>
-            {
-                var update = new double[5];
-                LocalTraining.Run(plan.Training, plan.Patients, model, parameters, site.Patients, 1, update,
-                    new TrainingScratch());
-                return (ReadOnlyMemory<float>)update.Select(x => (float)x).ToArray();
-            });
-            var step = new double[5];
-            RobustRules.Create(plan.Training.Robust!).Aggregate(new SingleUpdates([.. updates]), step);
-            for (var k = 0; k < 5; k++)
-                parameters[k] += step[k];
-            Assert.That(record.Model, Is.EqualTo(GlobalModel.Of([.. parameters]).Hash));
-            Assert.That(record.TotalWeight, Is.EqualTo(sites.Sum(site => site.Patients.Rows)));
-        }
-    }
-
-    [Test]
-    public async Task A_hospital_that_cannot_write_what_it_must_remember_sends_nothing_and_is_named()
-    {
-        var sites = Plans.Sites();
-        Directory.CreateDirectory(Path.Combine(_folder, "state", "spool"));
-        // Block the spool folder of h02 with a file of the same name.
-        File.WriteAllText(Path.Combine(_folder, "state", "spool", "h02"), "");
-
-        var records = await Run(Plans.Small(rounds: 2, algorithm: Algorithm.Scaffold), sites);
-
-        Assert.That(records.SelectMany(record => record.Dropped)
-            .Select(drop => (drop.Hospital.ToString(), drop.Reason)),
-            Is.EqualTo(new[] { ("h02", DropReason.StateNotKept), ("h02", DropReason.StateNotKept) }));
-    }
-
-    [Test]
     public async Task Ten_thousand_hospitals_of_one_process_train_within_memory()
     {
         var tables = Plans.Sites(hospitals: 10).Select(site => site.Patients).ToArray();
-        var patients = Enumerable.Range(0, 10_000)
-            .Select(h => KeyValuePair.Create(new HospitalId($"h{h:00000}"), tables[h % 10])).ToArray();
-        var plan =
-            Plans.Small(rounds: 2, patients: patients.Sum(pair => pair.Value.Rows), minimum: 10_000, weightCap: 24);
+        var sites = Enumerable.Range(0, 10_000)
+            .Select(h => new Plans.SampleSite(new HospitalId($"h{h:00000}"), tables[h % 10])).ToArray();
+        var patients = sites.Sum(site => site.Patients.Rows);
+        var plan = Plans.Small(rounds: 2, patients: patients, minimum: 10_000, weightCap: 24);
         var before = GC.GetTotalMemory(forceFullCollection: true);
 
         await using var federation =
-            InProcessFederation.Start(plan, patients, SimulationStorage.InMemory, judged: null);
-        var records = await federation.RunAsync(
-            plan, PlanHash.Of(plan), [.. patients.Select(pair => pair.Key)], _ => { }, CancellationToken.None);
+            InProcessFederation.Start(plan.Compile(), MadeUpSites.ToData(sites), MadeUpSites.Setup);
+        var records = (await federation.RunAsync(_ => { }, CancellationToken.None)).Rounds;
 
         Assert.That(records.Select(record => record.Included.Length), Is.EqualTo(new[] { 10_000, 10_000 }));
         Assert.That((GC.GetTotalMemory(forceFullCollection: true) - before) / 10_000, Is.LessThan(30_000),
@@ -395,62 +360,54 @@ public sealed class InProcessFederationTests
     {
         await Run(Plans.Small(), Plans.Sites());
 
-        var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small() with { Seed = 8 }, Plans.Sites()));
+        var fault = Assert.ThrowsAsync<FaultException>(() => Run(Plans.Small(rounds: 4), Plans.Sites()));
 
         Assert.That(fault!.Faults.Single().Number, Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
     }
 
     [Test]
-    public async Task A_hospital_with_more_patients_than_the_weight_cap_counts_as_the_cap([Values] bool secure)
+    public async Task A_hospital_with_more_patients_than_the_weight_cap_counts_as_the_cap([Values] bool masks)
     {
         var sites = Plans.Sites(hospitals: 4, rows: 12);
 
-        var records = await Run(Plans.Small(rounds: 1, weightCap: 13, minimum: 3, secure: secure), sites);
+        var records = await Run(Plans.Small(rounds: 1, weightCap: 13, minimum: 3), sites, masks: masks);
 
         Assert.That(records.Single().Dropped, Is.Empty);
         Assert.That(records.Single().TotalWeight, Is.EqualTo(12 + 13 + 13 + 13));
     }
 
     [Test]
-    public void Too_few_hospitals_end_the_job_with_a_fault_that_names_who_is_missing()
+    public void Too_few_hospitals_end_the_job_with_a_fault_that_names_the_setting([Values] bool masks)
     {
-        Directory.CreateDirectory(Path.Combine(_folder, "state", "spool"));
-        // Block the spool folders of h01 and h02 with files, so that neither hospital can store its state.
-        File.WriteAllText(Path.Combine(_folder, "state", "spool", "h01"), "");
-        File.WriteAllText(Path.Combine(_folder, "state", "spool", "h02"), "");
+        var fault = Assert.ThrowsAsync<FaultException>(
+            () => Run(Plans.Small(minimum: 5), Plans.Sites(hospitals: 4), masks: masks));
 
-        var fault = Assert.ThrowsAsync<FaultException>(() => Run(
-            Plans.Small(rounds: 1, minimum: 3, attempts: 2, algorithm: Algorithm.Scaffold),
-            Plans.Sites(hospitals: 4)));
-
-        Assert.That(fault!.ExitCode, Is.EqualTo(ExitCode.Failed));
-        Assert.That(fault.Message, Does.Contain("FA-4001").And.Contain("h02").And.Contain("attempt 2"));
+        Assert.That(fault!.Message, Does.Contain("job.cohort.minimum"));
     }
 
     private async Task<ImmutableArray<RoundRecord>> Run(
-        JobPlan plan, Plans.SampleSite[] sites, string name = "state", PatientTable? judged = null)
+        SmallJob plan, Plans.SampleSite[] sites, string name = "state", PatientTable? judged = null, bool masks = true)
     {
-        var folder = Directory.CreateDirectory(Path.Combine(_folder, name)).FullName;
-        await using var federation = InProcessFederation.Start(
-            plan, [.. sites.Select(site => KeyValuePair.Create(site.Hospital, site.Patients))],
-            SimulationStorage.In(folder), judged ?? sites[0].Patients);
-        return await federation.RunAsync(plan, PlanHash.Of(plan), [.. sites.Select(site => site.Hospital)], Watch,
-            CancellationToken.None);
-
-        void Watch(JobProtocol.IJobMessage message) => _finished = message as JobProtocol.JobFinished ?? _finished;
+        _finished = await MadeUpSites.TrainAsync(plan, sites, SetUp(name, judged ?? sites[0].Patients, masks));
+        return _finished.Rounds;
     }
 
-    // Leaves the journals of a job that was stopped before its third round.
-    private async Task RunTwoRounds(JobPlan plan, Plans.SampleSite[] sites)
+    private FederationSetup SetUp(string name, PatientTable judged, bool masks) => MadeUpSites.Setup with
     {
-        var folder = Directory.CreateDirectory(Path.Combine(_folder, "state")).FullName;
-        var hospitals = sites.ToDictionary(
-            site => site.Hospital, IHospitalData (site) => new TrainerData(new TabularTrainer(site.Patients)));
-        await using var federation = InProcessFederation.Start(plan,
-            job => new StoppedAnalysis(TrainingRounds.Alone(job), sums: 2), hospitals, SimulationStorage.In(folder), null);
-        var stop = Assert.ThrowsAsync<FaultException>(() =>
-            federation.RunAsync(plan, PlanHash.Of(plan), [.. hospitals.Keys], _ => { }, CancellationToken.None));
-        Assert.That(stop!.Faults.Single().Number, Is.EqualTo(HubFaults.JobAborted));
+        Storage = SimulationStorage.In(Directory.CreateDirectory(Path.Combine(_folder, name)).FullName),
+        Judged = judged,
+        Masks = masks,
+    };
+
+    // Leaves the journal of a job that was stopped before its third round.
+    private void RunTwoRounds(SmallJob plan, Plans.SampleSite[] sites, bool masks = true)
+    {
+        var setup = SetUp("state", sites[0].Patients, masks) with
+        {
+            Analyses = job => new StoppedAnalysis(Plans.OnlyTraining(job), sums: 2),
+        };
+        var stop = Assert.ThrowsAsync<FaultException>(() => MadeUpSites.TrainAsync(plan, sites, setup));
+        Assert.That(stop!.Faults.Single().Number, Is.EqualTo(JobFaults.JobFailed));
     }
 
     private async Task<ImmutableArray<double>> ModelAfter(Plans.SampleSite[] sites, int round)
@@ -468,13 +425,11 @@ public sealed class InProcessFederationTests
     }
 
     // Repeats the rounds in a plain loop: encodes each update, adds them as 64-bit integers, decodes, and takes a step.
-    private static List<Digest> Oracle(JobPlan plan, Plans.SampleSite[] sites)
+    private static List<Digest> Oracle(TrainingJob plan, Plans.SampleSite[] sites)
     {
         var model = ModelCatalog.Create(plan.Model);
         var server = NextGlobalModel.For(plan);
-        var own = sites.ToDictionary(
-            site => site, _ => LocalRound.FirstOwn(plan.Training, model, new double[model.Layout.Length]));
-        var code = RoundCode.Choose(plan, round: 1, sites.Length, plan.UpdateLength);
+        var code = TrainingCode.Choose(plan, round: 1, sites.Length);
         var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();
         for (var round = 1; round <= plan.Training.Rounds; round++)
@@ -484,9 +439,9 @@ public sealed class InProcessFederationTests
             foreach (var site in sites.Reverse())
             {
                 var values = new double[code.Values];
-                var outcome = LocalRound.Train(
-                    plan.Training, plan.Patients, model, global.Parameters, global.State, own[site], site.Patients,
-                    RoundSeed.Of(plan.Seed, site.Hospital, round), values);
+                var outcome = LocalTraining.Run(
+                    plan.Training, plan.Patients, model, global.Parameters, site.Patients,
+                    RoundSeed.Of(plan.Job.Terms.Seed, site.Hospital, round), values, new TrainingScratch());
                 Assert.That(outcome.HasFailed, Is.False);
                 for (var i = 0; i < values.Length; i++)
                     sums[i] += (System.Numerics.BigInteger)Math.Round(values[i] * (site.Patients.Rows * code.Scale),
@@ -501,5 +456,5 @@ public sealed class InProcessFederationTests
     }
 
     private ImmutableArray<double> FinalWeights =>
-        [.. MemoryMarshal.Cast<byte, double>(_finished!.State.Weights.ToBytes().AsSpan())];
+        [.. MemoryMarshal.Cast<byte, double>(_finished!.Weights.ToBytes().AsSpan())];
 }

@@ -1,6 +1,10 @@
 using Akka.Actor;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Hub.Scheduling;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 

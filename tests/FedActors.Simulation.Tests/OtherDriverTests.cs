@@ -1,5 +1,4 @@
 using FedActors.Analyses.Tables;
-using FedActors.Data;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 

@@ -1,20 +1,21 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Tests;
 
 /// <summary>Jobs under differential privacy through all four actors.</summary>
+[Category("Slow")]
 public sealed class PrivateFederationTests
 {
     private string _folder = "";
@@ -30,20 +31,16 @@ public sealed class PrivateFederationTests
     public async Task Tiny_shared_noise_gives_nearly_the_gradient_steps_of_the_clipped_sum(
         int rowsOfAPatient)
     {
-        var plan = Plan(PrivacyMode.PatientDistributed, rounds: 3) with
-        {
-            // Epsilon is in the thousands, so this test needs a policy that allows that.
-            Privacy =
-                new PrivacyPlan(PrivacyMode.PatientDistributed, NoiseMultiplier: 0.05, Delta: 1e-5, Clip: 0.5,
-                    MinimumSurvivors: 4),
-        };
+        // Epsilon is in the thousands, so this test needs a policy that allows that.
+        var plan = Plan(PrivacyMode.PatientDistributed, rounds: 3)
+            .WithPrivacy(privacy => privacy with { Epsilon = null, NoiseMultiplier = 0.05, Clip = 0.5 });
         var sites = Plans.Sites().Select(site => site with { Patients = Joined(site.Patients, rowsOfAPatient) })
             .ToArray();
         var (records, model) =
             await Run(plan, sites, policy: p => p with { PerJob = new(1e6, 1e-5), Lifetime = new(1e6, 1e-4) });
         Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
 
-        var logistic = (IPerPatientModel)ModelCatalog.Create(plan.Model);
+        var logistic = (IPerPatientModel)ModelCatalog.Create(plan.Bind().Model);
         var (expected, sum, one) = (new double[5], new double[5], new double[5]);
         for (var round = 0; round < 3; round++)
         {
@@ -55,7 +52,7 @@ public sealed class PrivateFederationTests
             }
             var patients = sites.Sum(site => site.Patients.Units);
             for (var k = 0; k < 5; k++)
-                expected[k] -= 0.5 * (sum[k] / patients + (k < 4 ? 1.0 / plan.Patients * expected[k] : 0));
+                expected[k] -= 0.5 * (sum[k] / patients + (k < 4 ? 1.0 / plan.Settings.Patients * expected[k] : 0));
         }
         // Each round's noise has a standard deviation of 0.5 * 0.05 * 0.5 * sqrt(5/3)/70 = 2.3e-4 a weight.
         Assert.That(model, Is.EqualTo(expected).Within(3e-3));
@@ -70,35 +67,35 @@ public sealed class PrivateFederationTests
     [TestCase(PrivacyMode.PatientDistributed)]
     public async Task A_perceptron_trains_under_the_modes_that_protect_patients(PrivacyMode mode)
     {
-        var small = Plan(mode, rounds: 3);
-        var plan = small with { Model = small.Model with { Kind = ModelKind.Mlp, Hidden = [3] } };
+        var plan = Plan(mode, rounds: 3).WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [3] });
         var sites = Plans.Sites();
         using var privacy = Privacy(sites, null);
         var (records, model) = await Run(plan, sites, privacy);
 
         Assert.That(records, Has.Length.EqualTo(3));
         Assert.That(model,
-            Has.Length.EqualTo(plan.Model.Layout.Length).And.All.Matches<double>(
+            Has.Length.EqualTo(plan.Bind().Model.Layout.Length).And.All.Matches<double>(
                 double.IsFinite));
-        var cost = JobPrivacy.Terms(plan, 5).Cost.Epsilon;
+        var cost = plan.Open().Price(5).Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
     }
 
     [TestCase(PrivacyMode.PatientLocal, true)]
     [TestCase(PrivacyMode.PatientLocal, false)]
     [TestCase(PrivacyMode.PatientDistributed, true)]
+    [TestCase(PrivacyMode.PatientDistributed, false)]
     [TestCase(PrivacyMode.Hospital, true)]
-    public async Task Every_mode_trains_and_every_ledger_is_charged_once_a_round(PrivacyMode mode, bool secure)
+    public async Task Every_mode_trains_and_every_ledger_is_charged_once_a_round(PrivacyMode mode, bool masks)
     {
-        var plan = Plan(mode, rounds: 4, secure: secure);
+        var plan = Plan(mode, rounds: 4);
         var sites = Plans.Sites();
         using var privacy = Privacy(sites, null);
-        var (records, _) = await Run(plan, sites, privacy);
+        var (records, _) = await Run(plan, sites, privacy, masks: masks);
 
         Assert.That(records, Has.Length.EqualTo(4));
         Assert.That(records.Select(record => record.Loss), Is.All.NaN, "no hospital reports its loss");
         Assert.That(records.Select(record => record.ByHospitals), Is.All.Null, "no hospital reports its metrics");
-        var cost = JobPrivacy.Terms(plan, 5).Cost.Epsilon;
+        var cost = plan.Open().Price(5).Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
         Assert.That(privacy.Spent.Select(one => privacy.Of(one.Hospital)!.Ledger!.Ledger.Grants.Single().Charged),
             Is.All.EqualTo(4));
@@ -150,15 +147,9 @@ public sealed class PrivateFederationTests
         Assert.That(privacy.Of(sites[2].Hospital)!.Ledger!.Ledger.Grants, Is.Empty, "a refusal spends no budget");
     }
 
-    private static JobPlan Plan(PrivacyMode mode, int rounds, double epsilon = 3, bool secure = true)
-    {
-        var plan = Plans.Small(rounds: rounds, secure: secure);
-        return plan with
-        {
-            Training = plan.Training with { LocalSteps = mode == PrivacyMode.PatientLocal ? 3 : 1 },
-            Privacy = new PrivacyPlan(mode, Epsilon: epsilon, Delta: 1e-5, MinimumSurvivors: 4),
-        };
-    }
+    private static SmallJob Plan(PrivacyMode mode, int rounds, double epsilon = 3) => Plans.Small(rounds)
+        .WithTraining(training => training with { LocalSteps = mode == PrivacyMode.PatientLocal ? 3 : 1 })
+        .With(new PrivacyPlan(mode, Epsilon: epsilon, Delta: 1e-5, MinimumSurvivors: 4));
 
     private static SimulatedPrivacy Privacy(
         Plans.SampleSite[] sites, string? folder,
@@ -168,7 +159,7 @@ public sealed class PrivateFederationTests
             TimeProvider.System, change);
 
     private async Task<(ImmutableArray<RoundRecord> Records, ImmutableArray<double> Model)> Run(
-        JobPlan plan, Plans.SampleSite[] sites,
+        SmallJob plan, Plans.SampleSite[] sites,
         Func<HospitalPolicy, HospitalPolicy> policy)
     {
         using var privacy = Privacy(sites, null, (_, known) => policy(known));
@@ -176,21 +167,11 @@ public sealed class PrivateFederationTests
     }
 
     private async Task<(ImmutableArray<RoundRecord> Records, ImmutableArray<double> Model)> Run(
-        JobPlan plan, Plans.SampleSite[] sites, SimulatedPrivacy privacy, string hub = "hub")
+        SmallJob plan, Plans.SampleSite[] sites, SimulatedPrivacy privacy, string hub = "hub", bool masks = true)
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, hub)).FullName;
-        ImmutableArray<double> model = [];
-        await using var federation = InProcessFederation.Start(
-            plan, [.. sites.Select(site => KeyValuePair.Create(site.Hospital, site.Patients))],
-            SimulationStorage.In(folder), null, privacy: privacy);
-        var records = await federation.RunAsync(
-            plan, PlanHash.Of(plan), [.. sites.Select(site => site.Hospital)], Watch, CancellationToken.None);
-        return (records, model);
-
-        void Watch(JobProtocol.IJobMessage message)
-        {
-            if (message is JobProtocol.JobFinished finished)
-                model = [.. finished.State.Weights.Parameters];
-        }
+        var setup = MadeUpSites.Setup with { Storage = SimulationStorage.In(folder), Privacy = privacy, Masks = masks };
+        var finished = await MadeUpSites.TrainAsync(plan, sites, setup);
+        return (finished.Rounds, [.. finished.Weights.Parameters]);
     }
 }

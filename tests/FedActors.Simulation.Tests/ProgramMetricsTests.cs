@@ -1,9 +1,13 @@
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 
@@ -107,7 +111,7 @@ public sealed class ProgramMetricsTests
 
         Assert.That(new[] { outcome.Rounds[0].ByHospitals!.Accuracy, Result.Metrics!.Accuracy },
             Is.All.EqualTo(2.0 / 3).Within(1e-9));
-        Assert.That(Result.Metrics.MacroAuroc, Is.EqualTo((0.75 + 1 + 0.5) / 3).Within(1e-9));
+        Assert.That(Result.Metrics!.MacroAuroc, Is.EqualTo((0.75 + 1 + 0.5) / 3).Within(1e-9));
     }
 
     [Test]

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Hub.Scheduling;
 
 namespace FedActors.Simulation.Tests;

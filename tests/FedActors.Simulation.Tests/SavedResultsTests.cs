@@ -1,4 +1,6 @@
 using FedActors.Analyses.Training;
+using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;

@@ -1,4 +1,5 @@
 using FedActors.Reports.Comparisons;
+using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests;
 

@@ -7,7 +7,10 @@ namespace FedActors.TestKit;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public abstract class StudyFixture
 {
-    protected SmallFederation Federation { get; } = new();
+    /// <summary>A test can choose others before it uses the federation.</summary>
+    protected IReadOnlyList<string> StudyHospitals { get; set; } = SmallFederation.Hospitals;
+
+    protected SmallFederation Federation => field ??= new([.. StudyHospitals]);
 
     protected Office Office => Federation.Office;
 
@@ -17,7 +20,7 @@ public abstract class StudyFixture
     protected async Task<NodeHost> StartAsync(string section = "", string hubSection = "", string node = "")
     {
         var hub = await Federation.StartHub(hubSection, node);
-        foreach (var hospital in SmallFederation.Hospitals)
+        foreach (var hospital in StudyHospitals)
         {
             var attached = LogLine.Of(hub.System, $"{hospital} is attached");
             await Federation.StartAsync(Federation.WriteHospital(hospital, node, section));
@@ -32,17 +35,19 @@ public abstract class StudyFixture
         File.WriteAllText(In("study.conf"), $$"""
             study {
               name = trial, purpose = "{{purpose}}", ends = 2999-12-31, people = [researcher-1]
-              hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [{{job}}.conf]
+              hospitals = [{{string.Join(", ", StudyHospitals)}}]
+              dataset = ward, columns = [x, y], jobs = [{{job}}.conf]
               privacy { epsilon = 2, delta = 1e-5 }
             }
             """);
         Research($"study propose {In("study.conf")}");
-        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+        var pending = string.Join(' ', StudyHospitals.Select(_ => "pending"));
+        Assert.That(ListAnswers, Is.EqualTo(pending).After(60_000, 50));
     }
 
     protected void ApproveEverywhere()
     {
-        foreach (var hospital in SmallFederation.Hospitals)
+        foreach (var hospital in StudyHospitals)
             Decide(hospital, "approve trial");
     }
 

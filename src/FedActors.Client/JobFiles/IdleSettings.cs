@@ -22,7 +22,8 @@ internal static class IdleSettings
             : [.. ListWithoutTraining(job)];
         if (own is ValidateSettings)
             rules.Add(new Rule(finished?.Model?.IsProgram != true, "no program of the hospitals tests the model",
-                "name a program's model in model.from", "model.sha256", "model.settings", "evaluation.minimum-patients"));
+                "name a program's model in model.from",
+                "model.sha256", "model.settings", "evaluation.minimum-patients"));
         rules.AddRange(ListForPrivacy(job.Privacy));
         return rules.Where(rule => rule.Applies)
             .SelectMany(rule => rule.Keys.Select(key => new IdleSetting(key, rule.Reason, rule.Alternative)))

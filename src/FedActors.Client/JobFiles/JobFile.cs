@@ -68,14 +68,16 @@ public sealed class JobFile
         if (!File.Exists(path))
             throw new FaultException(new Fault(ClientFaults.JobFileMissing, $"There is no file '{path}'.",
                 path, "Give the path of a job file, for example samples/breast-tumour/job.conf."));
-        var text = HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, "Check that this user may read the file.");
+        var text = HoconStructure.ReadFile(
+            path, ClientFaults.JobFileMissing, "Check that this user may read the file.");
         return Of(text, path, overrides, catalog);
     }
 
-    /// <summary>As <see cref="Open"/>, for a text. The files that it names lie beside <paramref name="path"/>.</summary>
+    /// <summary>As <see cref="Open"/>, for a text. Its files lie beside <paramref name="path"/>.</summary>
     /// <inheritdoc cref="Open"/>
     public static JobFile Of(
-        string text, string path, IEnumerable<KeyValuePair<string, string>> overrides, AnalysisCatalog? catalog = null) =>
+        string text, string path, IEnumerable<KeyValuePair<string, string>> overrides,
+        AnalysisCatalog? catalog = null) =>
         new(new JobText(text, path, overrides), catalog ?? AnalysisCatalog.BuiltIn);
 
     /// <summary>The job as the file says it. Its analysis has not checked it yet.</summary>

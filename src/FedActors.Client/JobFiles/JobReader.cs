@@ -61,7 +61,9 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         Idle = [.. IdleSettings.List(settings, own, Own.Finished)];
         foreach (var idle in Idle)
             CheckIdle(job, idle);
-        return faults.Count > known ? null : new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own));
+        if (faults.Count > known)
+            return null;
+        return new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own));
     }
 
     private static void CheckName(HoconReader job, JobTerms terms)
@@ -150,7 +152,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         foreach (var key in section.UnreadKeys)
         {
-            var path = section.PathOf(key)["job.".Length..];
+            var path = $"{section.PathOf()}.{key}"["job.".Length..];
             var owners = catalog.Kinds.Where(other => other != analysis && HasKey(other.SettingsType, path.Split('.')))
                 .Select(other => other.Name).ToList();
             if (owners.Count == 0 || !section.Has(key))

@@ -42,7 +42,8 @@ internal sealed class SettingReader
     {
         _sections.Add(section);
         var fields = SettingFields.Of(type);
-        var arguments = fields.Where(field => field.Parameter is not null).Select(field => ReadArgument(section, field));
+        var arguments = fields.Where(field => field.Parameter is not null)
+            .Select(field => ReadArgument(section, field));
         var record = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
         foreach (var field in fields.Where(field => field.Parameter is null))
         {
@@ -138,7 +139,8 @@ internal sealed class SettingReader
         if (type.IsEnum)
             return ReadName(section, key, type);
         if (type == typeof(int))
-            return (int)section.Integer(key, int.CreateSaturating(setting.Minimum), int.CreateSaturating(setting.Maximum));
+            return (int)section.Integer(
+                key, int.CreateSaturating(setting.Minimum), int.CreateSaturating(setting.Maximum));
         if (type == typeof(long))
             return section.Integer(key, (long)setting.Minimum, (long)setting.Maximum);
         if (type == typeof(double))

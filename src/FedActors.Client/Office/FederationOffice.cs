@@ -29,7 +29,8 @@ public sealed class FederationOffice(CertificateAuthority authority)
         new(CertificateAuthority.Init(folder, federation, ParseHubs(hubs), choosePassphrase(), clock));
 
     /// <summary>Writes the hub's invitation into a folder, and returns its path.</summary>
-    public string InviteHub(string folder) => Invite([HubName], Role.Hub, folder, CertificateAuthority.InvitationDays)[0];
+    public string InviteHub(string folder) =>
+        Invite([HubName], Role.Hub, folder, CertificateAuthority.InvitationDays)[0];
 
     /// <summary>Writes one invitation for each name into a folder, and returns their paths.</summary>
     /// <exception cref="FaultException">A name is not valid, or a file cannot be written.</exception>

@@ -37,8 +37,10 @@ public sealed class NewPatients
 
         var table = Read(TableFiles.ChooseSource(files, query));
         // A column with F alone looks like false, and one with 1 alone like a number.
-        var categories = inputs.Where(input => input.Kind == ColumnKind.Category).Select(input => table.Find(input.Column));
-        var misread = categories.OfType<Column>().Where(column => !column.IsText).Select(column => column.Name).ToList();
+        var categories = inputs.Where(input => input.Kind == ColumnKind.Category)
+            .Select(input => table.Find(input.Column));
+        var misread = categories.OfType<Column>().Where(column => !column.IsText)
+            .Select(column => column.Name).ToList();
         if (misread.Count > 0 && AreRead("read_csv"))
             table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
         Table = model.Known(table);
@@ -129,7 +131,8 @@ public sealed class NewPatients
         return copy.Rows == Table.Rows ? copy : Table;
     }
 
-    private bool AreRead(string reader) => _files.Length > 0 && _files.All(file => PatientQuery.ReaderOf(file) == reader);
+    private bool AreRead(string reader) =>
+        _files.Length > 0 && _files.All(file => PatientQuery.ReaderOf(file) == reader);
 
     private Table ReadWith(string options)
     {
@@ -137,5 +140,6 @@ public sealed class NewPatients
         return Read(TableFiles.ChooseSource([], $"SELECT * FROM {from}"));
     }
 
-    private Table Read(PatientSource source) => PatientQuery.ReadAny(source, name => !_needed.Contains(name), _cancel).Table;
+    private Table Read(PatientSource source) =>
+        PatientQuery.ReadAny(source, name => !_needed.Contains(name), _cancel).Table;
 }

@@ -36,7 +36,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// Signs a job for a study, and submits it. If the job starts from weights of this machine, they follow it.
     /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
-    public async Task<(JobAccepted Document, string Text)> SubmitAsync(string study, string path, CancellationToken cancel)
+    public async Task<(JobAccepted Document, string Text)> SubmitAsync(
+        string study, string path, CancellationToken cancel)
     {
         var signedStudy = await FetchStudyAsync(study, cancel);
         var file = JobFile.Open(path, []);

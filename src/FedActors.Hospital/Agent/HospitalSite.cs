@@ -109,6 +109,10 @@ public sealed record SitePrivacy(
     /// <see cref="Policy"/> is the last sound one.</summary>
     public Fault? PolicyFault { get; init; }
 
+    /// <summary>Whether a job of a study may start over, at the cost of a new grant. Only a simulation sets this.
+    /// </summary>
+    public bool AllowsRepeats { get; init; }
+
     /// <summary>The parts that a round with noise needs. Null without a ledger.</summary>
     public RoundPrivacy? ForRound(SitePublicKey ownKey)
     {

@@ -96,7 +96,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             privacy = rules?.ForRound(site.Security.Key.Public);
             if (privacy is null)
                 return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
-            if (task.Permit is not null)
+            if (task.Permit is not null && !rules!.AllowsRepeats)
                 privacy = privacy with { JobDelta = task.Round.Run.Job.Privacy.Delta };
         }
         if (task.Offer.AsksOnly)

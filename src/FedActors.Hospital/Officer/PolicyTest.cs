@@ -56,13 +56,16 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     private RuleVerdict CheckBudget(DateTimeOffset now)
     {
         var reading = Ledger is null
-            ? new LedgerReading(PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
+            ? new LedgerReading(
+                PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
             : LedgerReading.Of(Ledger);
-        var prices = job.Limits.Noise.Select(noise => Invited is { } count ? noise.Price(count) : noise.Price()).ToList();
+        var prices = job.Limits.Noise
+            .Select(noise => Invited is { } count ? noise.Price(count) : noise.Price()).ToList();
         var cost = prices is [var only] ? only.Cost : job.Price(Invited);
         var spent = reading.Ledger?.Spent.ToString() ?? "unknown";
         var refusal = reading.Damage ?? TryCharges(reading.Ledger!, prices, now);
-        return new RuleVerdict("epsilon-lifetime", $"{cost}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
+        return new RuleVerdict(
+            "epsilon-lifetime", $"{cost}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
     }
 
     // The ledger's answer to the first round of each step. Nothing is written.

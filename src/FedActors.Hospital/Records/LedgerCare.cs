@@ -130,7 +130,7 @@ public sealed class LedgerCare(string path)
 /// <summary>What a person knows about the spending that a ledger lacks.</summary>
 /// <param name="Person">Who is responsible.</param>
 /// <param name="Witness">The newest head that the hub or another hospital knows; null for the recorded one.</param>
-/// <param name="SharedUpTo">The last record that the ledger shares with the missing one; null if it shares none.</param>
+/// <param name="SharedUpTo">The last record that the ledger shares with the missing one; null for none.</param>
 /// <param name="Charge">An extra charge for spending that no witness knows.</param>
 public sealed record LedgerCorrection(
     string Person, string Reason, LedgerHead? Witness, long? SharedUpTo, PrivacyBudget Charge);

@@ -31,6 +31,8 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
         // The base class announces its own start and end.
         if (log.LogSource.StartsWith(nameof(LoggerFactoryLogger), StringComparison.Ordinal))
             return;
+        if (!Context.System.Settings.LogFilter.ShouldTryKeepMessage(log, out _))
+            return;
         var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}");
         if (IsOfRemote(log))
         {

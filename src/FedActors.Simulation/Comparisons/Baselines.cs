@@ -78,7 +78,8 @@ public sealed record Baselines(
         };
     }
 
-    private static Fitted Fit(IModel model, PatientTable patients, PatientTable test, TrainingJob plan, double threshold)
+    private static Fitted Fit(
+        IModel model, PatientTable patients, PatientTable test, TrainingJob plan, double threshold)
     {
         try
         {

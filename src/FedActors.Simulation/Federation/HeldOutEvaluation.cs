@@ -37,7 +37,8 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) 
     {
         try
         {
-            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(weights.As(model.Layout).Parameters, patients));
+            var parameters = weights.As(model.Layout).Parameters;
+            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(parameters, patients));
         }
         catch (FaultException)
         {

@@ -205,7 +205,8 @@ public sealed class InProcessFederation : IAsyncDisposable
         if (job.Model is null)
             return finished;
         var model = await AskAsync<BlobProtocol.Found>(question with { Question = new JobProtocol.ModelWanted() });
-        return finished with { Weights = GlobalModel.Unread(ImmutableCollectionsMarshal.AsArray(model.Bytes)!, model.Name) };
+        var bytes = ImmutableCollectionsMarshal.AsArray(model.Bytes)!;
+        return finished with { Weights = GlobalModel.Unread(bytes, model.Name) };
     }
 
     // A scheduler that has stopped never answers.

@@ -129,6 +129,6 @@ public sealed class SimulatedPrivacy : IDisposable
         else
             ledger = PrivacyLedgerFile.Create(
                 path, policy.Scope, policy.Rule, isFlushed: false, clock.GetUtcNow(), policy.Lifetime);
-        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, clock);
+        return new SitePrivacy(policy, ledger, refusal, SecureRandomSource.Instance, clock) { AllowsRepeats = true };
     }
 }

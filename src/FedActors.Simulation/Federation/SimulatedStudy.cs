@@ -60,7 +60,10 @@ internal sealed class SimulatedStudy
         List<StudyEvent> events =
         [
             new StudyEvent.StudyReceived(now, Study) { Keys = keys },
-            new StudyEvent.StudyApproved(now, Name, Officer, Snapshot: default, patients, UnplannedJobs: 0) { Keys = keys },
+            new StudyEvent.StudyApproved(now, Name, Officer, Snapshot: default, patients, UnplannedJobs: 0)
+            {
+                Keys = keys,
+            },
             new StudyEvent.JobReceived(now, JobName, Job),
             new StudyEvent.JobDecided(now, JobName, Officer, IsApproved: true, Reason: ""),
         ];

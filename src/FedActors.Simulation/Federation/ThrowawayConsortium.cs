@@ -29,7 +29,8 @@ public sealed class ThrowawayConsortium
         var keys = hospitals.ToImmutableDictionary(hospital => hospital, _ => CreateKey());
         var hub = CreateKey();
         var publicKeys = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
-        return new ThrowawayConsortium(keys, new HubIdentity(hub, new Roster(hub.Public, publicKeys) { People = people }));
+        var roster = new Roster(hub.Public, publicKeys) { People = people };
+        return new ThrowawayConsortium(keys, new HubIdentity(hub, roster));
     }
 
     public SiteSecurity SecurityOf(HospitalId hospital, ISpool spool) =>

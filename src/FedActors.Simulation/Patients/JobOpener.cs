@@ -65,10 +65,16 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (run.Limits.HeldOut != share)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
 
-        var cohort = dataset.Select(RowFilter.Parse(run.Job).Apply, program is null ? dictionary : JobColumns.ListUsed(run));
+        var cohort = dataset.Select(
+            RowFilter.Parse(run.Job).Apply, program is null ? dictionary : JobColumns.ListUsed(run));
         if (program is null && WantedColumns.Find(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns);
-        return new OpenedJob(file, run, source, cohort, [.. _notes]) { Dataset = dataset, Start = start, Program = program };
+        return new OpenedJob(file, run, source, cohort, [.. _notes])
+        {
+            Dataset = dataset,
+            Start = start,
+            Program = program,
+        };
     }
 
     private static GlobalModel Convert(GlobalModel weights, ElementType numbers) =>
@@ -101,7 +107,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     // Columns that a hospital fills in its own way.
     private void NoteOwnWords(Cohort cohort, IEnumerable<string> columns)
     {
-        var hospitals = cohort.Hospitals.Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))
+        var hospitals = cohort.Hospitals
+            .Select(one => ($"{one.Hospital}", (int[])[.. one.Train.Rows, .. one.Test.Rows]))
             .ToList();
         foreach (var column in columns.Select(cohort.Table.Find).OfType<Column>())
         {
@@ -118,7 +125,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var columns = table.Columns.RemoveAll(
             column => string.Equals(column.Name, PatientRoles.HeldOut, StringComparison.OrdinalIgnoreCase));
         return Cohort.Of(
-            table with { Columns = columns }, only: null, new KeyedHoldout(key, parts, part), source.Where, isFold: true);
+            table with { Columns = columns }, only: null, new KeyedHoldout(key, parts, part),
+            source.Where, isFold: true);
     }
 
     private void CheckHoldout(Table table, double share)
@@ -149,7 +157,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
         var earlier = TrainedModel.Read(folder);
         var wanted = WantedColumns.Find(job)!;
-        var isSameKind = earlier.Model.Kind == settings.Kind && earlier.Model.Hidden.SequenceEqual(settings.ToPlan().Hidden);
+        var isSameKind = earlier.Model.Kind == settings.Kind
+            && earlier.Model.Hidden.SequenceEqual(settings.ToPlan().Hidden);
         if (!isSameKind || earlier.Preparation.Target.Name != wanted.Target.Name)
             throw RefuseStart("The model to start from is of another kind, or has another target.",
                 "Give both jobs the same job.model and job.target.");

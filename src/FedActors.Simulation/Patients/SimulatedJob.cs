@@ -62,7 +62,8 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     /// <param name="folder">Where the programs work.</param>
     /// <param name="log">Receives log messages about the programs.</param>
     /// <param name="failed">Is called when a program fails.</param>
-    public Dictionary<HospitalId, ITrainer> CreatePrograms(string folder, Action<string> log, Action<FaultException> failed)
+    public Dictionary<HospitalId, ITrainer> CreatePrograms(
+        string folder, Action<string> log, Action<FaultException> failed)
     {
         var preparation = Plan.Model.Preparation;
         return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);

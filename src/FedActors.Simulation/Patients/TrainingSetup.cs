@@ -49,7 +49,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         var plan = completed with { Patients = patients };
 
         NoteDoubts(run, preparation, data);
-        return new SimulatedJob(roomy, plan, data, [.. _notes]) { Run = run, LeftOut = DescribeLeftOut(data, preparation) };
+        var leftOut = DescribeLeftOut(data, preparation);
+        return new SimulatedJob(roomy, plan, data, [.. _notes]) { Run = run, LeftOut = leftOut };
     }
 
     private static string ListByHospital(IGrouping<string, PatientsLeftOut> reason)
@@ -102,10 +103,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
 
         cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
-        _notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. A federation "
-            + $"needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
+        _notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. "
+            + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
-        return opened with { Run = opened.File.Check(opened.Job with { Settings = settings with { SecureAggregation = secure } }) };
+        var roomy = opened.Job with { Settings = settings with { SecureAggregation = secure } };
+        return opened with { Run = opened.File.Check(roomy) };
     }
 
     private void NoteDoubts(AnalysisRun run, Preparation preparation, FederatedData data)

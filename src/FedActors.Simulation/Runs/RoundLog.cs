@@ -10,7 +10,7 @@ using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>Follows the rounds of a training: it tells the observer, and keeps <c>rounds.jsonl</c> up to date.</summary>
+/// <summary>Tells the observer of each round of a training, and keeps <c>rounds.jsonl</c> up to date.</summary>
 internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserver observer)
 {
     private readonly ResultFolder _results = new(folder.Path);

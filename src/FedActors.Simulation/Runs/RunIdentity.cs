@@ -57,7 +57,8 @@ internal sealed class RunIdentity
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var hospital in job.Data.Hospitals)
         {
-            hash.AppendData(Encoding.UTF8.GetBytes($"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n"));
+            hash.AppendData(
+                Encoding.UTF8.GetBytes($"{hospital.Hospital} {hospital.Train.Rows} {hospital.Train.Units}\n"));
             Append(hash, hospital.Train);
             Append(hash, hospital.Test);
         }

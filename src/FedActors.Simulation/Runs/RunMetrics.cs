@@ -48,8 +48,8 @@ internal static class RunMetrics
         var evaluated = records.LastOrDefault(record =>
             record.ByHospitals is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
-            plan.Job.ShortName, plan.Job.Terms.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length, records.Length,
-            file.Weights.Length,
+            plan.Job.ShortName, plan.Job.Terms.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length,
+            records.Length, file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
             ComparedMetrics.Of(baselines.Pooled, federated.N, baselines.PooledFailed) with
@@ -65,7 +65,7 @@ internal static class RunMetrics
             $"{model.Weights.Hash}",
             new TestSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
-            (model.Result.KeptRound ?? records.Length),
+            model.Result.KeptRound ?? records.Length,
             StoppedEarly: !plan.IsExactFit && records.Length < plan.LastRound,
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
         {

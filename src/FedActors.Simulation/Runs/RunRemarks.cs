@@ -98,6 +98,8 @@ public static class RunRemarks
     {
         if (hospitals.Count == all)
             return $"each of the {all:#,0} hospitals";
-        return hospitals.Count <= 5 ? string.Join(", ", hospitals) : $"{hospitals[0]} and {hospitals.Count - 1:#,0} more";
+        if (hospitals.Count <= 5)
+            return string.Join(", ", hospitals);
+        return $"{hospitals[0]} and {hospitals.Count - 1:#,0} more";
     }
 }

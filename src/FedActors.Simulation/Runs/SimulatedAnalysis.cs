@@ -29,7 +29,8 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
 
     /// <inheritdoc cref="RunAsync(SimulationOptions, CancellationToken)"/>
     /// <param name="file">The file that the options name.</param>
-    public static async Task<SimulatedAnalysis> RunAsync(JobFile file, SimulationOptions options, CancellationToken cancel)
+    public static async Task<SimulatedAnalysis> RunAsync(
+        JobFile file, SimulationOptions options, CancellationToken cancel)
     {
         FederationWarmUp.Begin(hasJournal: false);
         var opened = OpenedJob.Open(file, options, cancel).FitMasks();
@@ -73,7 +74,9 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
     public string Write(SimulationOptions options)
     {
         var folder = new ResultFolder(options.FolderOf(Result.Job));
-        return Description is { } patients ? folder.WritePatients(patients) : folder.WritePaper(new PaperView(Result, Story));
+        if (Description is { } patients)
+            return folder.WritePatients(patients);
+        return folder.WritePaper(new PaperView(Result, Story));
     }
 
     private static ITrainer CreateTrainer(OpenedJob opened, HospitalRecords own, string folder, Action<string> note)
@@ -81,7 +84,8 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         if (opened.Program is not { } program)
             return new TabularTrainer(own.Train, own.Test);
         var tested = (TrainingJob)opened.Run.Model!;
-        var patients = PatientFolder.Create(tested, own.Train.Usable(tested.Model.Preparation), own.Test, opened.Source);
+        var patients = PatientFolder.Create(
+            tested, own.Train.Usable(tested.Model.Preparation), own.Test, opened.Source);
         if (patients.MissingFiles() is { } fault)
             throw new FaultException(fault);
         return new ProgramTrainer(program, patients, Path.Combine(folder, own.Hospital.FileName), _ => { })

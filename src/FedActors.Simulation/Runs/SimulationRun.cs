@@ -59,7 +59,8 @@ public sealed class SimulationRun
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run. Most of
     /// these faults are found before round 1.</exception>
-    public static Task<RunOutcome> RunAsync(SimulationOptions options, IRunObserver observer, CancellationToken cancel) =>
+    public static Task<RunOutcome> RunAsync(
+        SimulationOptions options, IRunObserver observer, CancellationToken cancel) =>
         RunAsync(options.OpenFile(), options, observer, cancel);
 
     /// <inheritdoc cref="RunAsync(SimulationOptions, IRunObserver, CancellationToken)"/>
@@ -80,7 +81,8 @@ public sealed class SimulationRun
             return given;
         if (job.Plan.Model.Outcome != OutcomeKind.Binary)
             return 0.5;
-        List<PatientTable> tables = job.Plan.HasNoise ? [job.Data.Test] : [.. job.Data.Hospitals.Select(one => one.Train)];
+        List<PatientTable> tables =
+            job.Plan.HasNoise ? [job.Data.Test] : [.. job.Data.Hospitals.Select(one => one.Train)];
         var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
         return Metric.ChooseThreshold(share);
     }
@@ -138,7 +140,8 @@ public sealed class SimulationRun
         return SimulatedPrivacy.Open(_folder.Ledgers, patients, TimeProvider.System, patientId: patientId);
     }
 
-    private async Task<FinishedJob> TrainAsync(SimulationStorage storage, SimulatedPrivacy privacy, CancellationToken cancel)
+    private async Task<FinishedJob> TrainAsync(
+        SimulationStorage storage, SimulatedPrivacy privacy, CancellationToken cancel)
     {
         // People simulate to try their program out. So the first failure ends the run, and says what the program said.
         var failure = new TaskCompletionSource<FinishedJob>();
@@ -184,7 +187,9 @@ public sealed class SimulationRun
         // A program may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
         var compares = _options.Compares && isMeasured;
-        var others = compares ? await (comparing ?? TrainOthersAsync(cancel)).WaitAsync(cancel) : Baselines.LeftOut(_job.Data);
+        var others = compares
+            ? await (comparing ?? TrainOthersAsync(cancel)).WaitAsync(cancel)
+            : Baselines.LeftOut(_job.Data);
 
         var summary = RunMetrics.SummaryOf(_job, model, trial, _threshold, finished, others, privacy);
         List<string> remarks = [.. _findings.List(), .. ListRemarks(summary, result, trial, compares)];
@@ -199,7 +204,8 @@ public sealed class SimulationRun
             _observer.Note($"{warning}");
         remarks.ForEach(_observer.Note);
         var view = DescribeSimulation(summary, result, model, trial, cancel);
-        view = view with { Notes = [.. _job.Notes.Except(result.Warnings.Select(warning => warning.Text)), .. remarks] };
+        var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text));
+        view = view with { Notes = [.. notes, .. remarks] };
         _results.WriteReport(new ModelView(result, model.Model, _job.Source.Story, view));
         return summary;
     }
@@ -228,7 +234,8 @@ public sealed class SimulationRun
         RunSummary summary, JobResult result, TrainedModel model, Trial trial, CancellationToken cancel)
     {
         var plural = ResultText.Capital(_job.Source.Story.Plural);
-        var view = new SimulationView(summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
+        var view = new SimulationView(
+            summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
         {
             Pictures = trial.Pictures,
             PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Preparation, plural),
@@ -237,7 +244,8 @@ public sealed class SimulationRun
             return view;
         if (!Plan.Model.IsProgram)
             view = view with { Images = FillGallery(trial.All, cancel) };
-        var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing } || _job.Cohort.OfNoHospital.Count > 0;
+        var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
+            || _job.Cohort.OfNoHospital.Count > 0;
         if (knowsMore && summary.Patients.HeldOut > 0)
             view = view with { Test = ModelTest.Run(Plan, trial.All, _threshold) };
         return view;

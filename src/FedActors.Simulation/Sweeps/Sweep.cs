@@ -55,7 +55,8 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         var rows = new List<SweepRow>();
         foreach (var (setting, job) in settings.Zip(terms))
         {
-            var name = setting.IsEmpty ? "the job as it is" : string.Join(", ", setting.Select(one => $"{one.Key}={one.Value}"));
+            var keys = setting.Select(one => $"{one.Key}={one.Value}");
+            var name = setting.IsEmpty ? "the job as it is" : string.Join(", ", keys);
             var summaries = new List<RunSummary>();
             try
             {
@@ -73,7 +74,9 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
                 rows.Add(new SweepRow(name, [], e));
             }
         }
-        return rows.TrueForAll(row => row.Failure is not null) ? throw rows[0].Failure! : new SweepResult(this, [.. rows]);
+        if (rows.TrueForAll(row => row.Failure is not null))
+            throw rows[0].Failure!;
+        return new SweepResult(this, [.. rows]);
     }
 
     // If the name cannot spell the values, a hash tells them apart.

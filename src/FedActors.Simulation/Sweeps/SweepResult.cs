@@ -39,7 +39,8 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
     public IEnumerable<string> ListRemarks()
     {
         yield return "Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
-            + "interval follows." + (Sweep.Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters.");
+            + "interval follows."
+            + (Sweep.Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters.");
         // The first runs of all settings have the same seed and part, so they should test the same patients.
         var tested = Rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut);
         var sweepsData = Sweep.Keys.Any(key => key.Path.StartsWith("job.data", StringComparison.Ordinal));

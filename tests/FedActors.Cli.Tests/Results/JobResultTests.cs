@@ -256,7 +256,8 @@ public sealed class JobResultTests
     {
         var text = $"job {{ name = t, analysis = describe, dictionary.x.type = number, minimum-count = {minimum} }}";
 
-        var verdicts = PolicyRules.Check(PolicyFile.DefaultUpdates, JobFile.Of(text, "job.conf", []).CheckWithoutTable()!);
+        var verdicts = PolicyRules.Check(
+            PolicyFile.DefaultUpdates, JobFile.Of(text, "job.conf", []).CheckWithoutTable()!);
 
         Assert.That(verdicts.SingleOrDefault(verdict => verdict.Refusal is not null)?.Rule, Is.EqualTo(rule));
     }
@@ -291,5 +292,6 @@ public sealed class JobResultTests
     private static string ReadCounts(MadeUpJob job) =>
         JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!["patients"]!.ToJsonString();
 
-    private static string ReadReport(MadeUpJob job) => PageText.Read(File.ReadAllText(job.PathOf("out", "report.html")));
+    private static string ReadReport(MadeUpJob job) =>
+        PageText.Read(File.ReadAllText(job.PathOf("out", "report.html")));
 }

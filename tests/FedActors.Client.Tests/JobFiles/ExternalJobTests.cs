@@ -1,8 +1,11 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
+using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
-using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Tests.JobFiles;
@@ -37,19 +40,20 @@ public sealed class ExternalJobTests : IDisposable
         Assert.That(plan.Model.Layout.Tensors, Is.EqualTo(Layout.Tensors).Using<ModelTensor>(
             (a, b) => (a.Name, a.Offset, a.Length) == (b.Name, b.Offset, b.Length) && a.Shape.SequenceEqual(b.Shape)));
         Assert.That(plan.Model.Element, Is.EqualTo(ElementType.Float32));
-        Assert.That(plan.Start, Is.EqualTo(GlobalModel.Of(_weights, element: ElementType.Float32).Hash));
+        var weights = GlobalModel.Of(_weights, element: ElementType.Float32);
+        Assert.That(plan.Job.StartWeights, Is.EqualTo(weights.Hash));
     }
 
     [Test]
     public void A_hub_gets_everything_that_the_jobs_files_contain()
     {
-        var submission = JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf);
+        var submission = Submit(JobText());
         Directory.Delete(_folder, recursive: true);
         Directory.CreateDirectory(_folder);
-        var plan = FederationJob.Parse(submission.Text, "job.conf");
+        var plan = TrainKind.Bind(JobContext.Read(submission.Job));
 
         Assert.That(submission.Start!.Parameters.ToArray(), Is.EqualTo(_weights));
-        Assert.That(plan.Start, Is.EqualTo(submission.Start.Hash));
+        Assert.That(plan.Job.StartWeights, Is.EqualTo(submission.Start.Hash));
         Assert.That(plan.Model.Layout.Lines, Is.EqualTo(Layout.Lines));
         Assert.That(plan.Model.Program, Has.Length.EqualTo(64), "the version of the program");
     }
@@ -67,16 +71,16 @@ public sealed class ExternalJobTests : IDisposable
     {
         var plan = Read(JobText());
 
-        Assert.That(PatientTotal.IsMissing(plan));
-        Assert.That(RoundCode.ChooseRingBits(plan with { Patients = 60 }, parties: 3), Is.EqualTo(32));
-        Assert.That(RoundCode.ChooseRingBits(plan with { Patients = 60 }, parties: 60), Is.EqualTo(64));
+        Assert.That(plan.Patients, Is.Zero);
+        Assert.That(TrainingCode.ChooseRingBits(plan with { Patients = 60 }, hospitals: 3), Is.EqualTo(32));
+        Assert.That(TrainingCode.ChooseRingBits(plan with { Patients = 60 }, hospitals: 60), Is.EqualTo(64));
     }
 
     [Test]
     public void Training_may_take_a_day_if_the_job_does_not_say_otherwise()
     {
-        Assert.That(Read(JobText()).Cohort.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
-        Assert.That(Read(JobText("cohort.deadline = 5m")).Cohort.Deadline, Is.EqualTo(TimeSpan.FromMinutes(5)));
+        Assert.That(Read(JobText()).Job.Cohort.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
+        Assert.That(Read(JobText("cohort.deadline = 5m")).Job.Cohort.Deadline, Is.EqualTo(TimeSpan.FromMinutes(5)));
     }
 
     [Test]
@@ -88,18 +92,6 @@ public sealed class ExternalJobTests : IDisposable
             .And.Message.Contains("job.model.start"));
     }
 
-    [Test]
-    public void Simulating_a_submitted_job_asks_for_the_file_with_the_start_weights()
-    {
-        var submitted = JobSubmission.Of(JobText(), PathOf("job.conf"), ProgramFiles.DigestOf).Text;
-        File.WriteAllText(PathOf("hub.conf"), $"{JobText()}\n{submitted}");
-        var options = new SimulationOptions(PathOf("hub.conf"), null, PathOf("out"), [], Fresh: false);
-
-        Assert.That(() => SimulatedJob.Load(options, CancellationToken.None),
-            Throws.InstanceOf<FaultException>().With.Message.Contains("job.model.start"));
-    }
-
-    [TestCase("training.algorithm = scaffold", "training.algorithm")]
     [TestCase("training.algorithm = fedprox", "training.algorithm")]
     [TestCase("training.algorithm = newton", "training.algorithm")]
     public void Algorithms_that_change_the_steps_of_the_training_are_refused(string keys, string where) =>
@@ -108,9 +100,9 @@ public sealed class ExternalJobTests : IDisposable
     [Test]
     public void The_settings_keep_their_keys_and_types_on_the_way_to_the_hub()
     {
-        var text = JobText("model.settings { learning-rate = 5e-3, Epochs = 2, gain = 1.0, flip = on, loss = dice_ce }");
+        var keys = "model.settings { learning-rate = 5e-3, Epochs = 2, gain = 1.0, flip = on, loss = dice_ce }";
 
-        var plan = FederationJob.Parse(JobSubmission.Of(text, PathOf("job.conf"), ProgramFiles.DigestOf).Text, "job");
+        var plan = TrainKind.Bind(JobContext.Read(Submit(JobText(keys)).Job));
 
         var settings = ProgramSetting.ToJson(plan.Model.Settings);
         Assert.That(settings["Epochs"]!.ToJsonString(), Is.EqualTo("2"));
@@ -125,10 +117,10 @@ public sealed class ExternalJobTests : IDisposable
     {
         var text = JobText("model.settings { epochs = 2, rate = 0.1 }");
 
-        var changed = JobFile.Of(text, PathOf("job.conf"), [new("job.model.settings.rate", "0.2")]).ReadOrThrow();
+        var changed = Read(text, KeyValuePair.Create("job.model.settings.rate", "0.2"));
 
         Assert.That(changed.Model.Settings, Is.EqualTo(new[] { "epochs=2", "rate=0.2" }));
-        Assert.That(PlanHash.Of(changed), Is.Not.EqualTo(PlanHash.Of(Read(text))));
+        Assert.That(changed.Hash, Is.Not.EqualTo(Read(text).Hash));
     }
 
     [TestCase("path = \"/etc/passwd\"")]
@@ -144,12 +136,15 @@ public sealed class ExternalJobTests : IDisposable
     [TestCase(1, "../other", false)]
     [TestCase(ProgramSetting.MostSettings + 1, "1", false)]
     [TestCase(ProgramSetting.MostSettings, "1", true)]
-    public void A_hospital_checks_the_settings_in_the_hubs_plan_again(int count, string value, bool isAccepted)
+    public void A_hospital_checks_the_settings_of_a_compiled_job_again(int count, string value, bool isAccepted)
     {
-        var plan = Read(JobText());
-        var model = plan.Model with { Settings = [.. Enumerable.Range(0, count).Select(i => $"s{i}={value}")] };
+        var job = JobContext.Read(Submit(JobText()).Job);
+        var own = new TrainKind().ReadSettings(job);
+        var names = Enumerable.Range(0, count).Select(i => $"s{i:00}={value}");
+        var changed = new SmallJob(job.Terms, job.Settings, own)
+            .WithModel(model => model with { Settings = [.. names] });
 
-        Assert.That(PlanRules.FaultOf(plan with { Model = model }) is null, Is.EqualTo(isAccepted));
+        Assert.That(changed.FindFaults().IsEmpty, Is.EqualTo(isAccepted));
     }
 
     [Test]
@@ -157,20 +152,6 @@ public sealed class ExternalJobTests : IDisposable
         [Values("learning-rate", "local-steps", "batch-size", "l2")] string key) =>
         Assert.That(() => Read(JobText($"training.{key} = 1")),
             Throws.InstanceOf<FaultException>().With.Message.Contains("model.settings"));
-
-    // Both files can be read, so only a hub that leaves them closed refuses the job.
-    [TestCase("", "job.model.start")]
-    [TestCase("dictionary = d.conf", "job.dictionary")]
-    public void A_hub_opens_no_file_that_a_submitted_job_names(string keys, string where)
-    {
-        File.WriteAllText(PathOf("d.conf"), "dictionary { sick.type = boolean }");
-        var text = JobText($"{keys}\nmodel.sha256 = \"{new string('a', 64)}\"");
-
-        var fault = Assert.Throws<FaultException>(() => FederationJob.Parse(text, PathOf("job.conf")))!.Faults[0];
-
-        Assert.That(fault.What, Does.Contain("reads no files"));
-        Assert.That(fault.Where, Does.EndWith(where));
-    }
 
     [TestCase("OMP_NUM_THREADS", true)]
     [TestCase("FEDACTORS_TRAINER", false)]
@@ -181,7 +162,7 @@ public sealed class ExternalJobTests : IDisposable
         var faults = new List<Fault>();
         var file = JobFile.Of(JobText($"data.trainer.environment.{name} = 2"), PathOf("job.conf"), []);
 
-        var program = file.ReadTrainer("chest", faults)!;
+        var program = file.ReadTrainer(faults)!;
 
         Assert.That((program.Environment[name], faults.Count == 0), Is.EqualTo(("2", isAccepted)));
     }
@@ -192,7 +173,7 @@ public sealed class ExternalJobTests : IDisposable
         var faults = new List<Fault>();
         var keys = $"data.trainer {{ files = [], sha256 = [\"{new string('a', 64)}\"] }}";
 
-        JobFile.Of(JobText(keys), PathOf("job.conf"), []).ReadTrainer("chest", faults);
+        JobFile.Of(JobText(keys), PathOf("job.conf"), []).ReadTrainer(faults);
 
         Assert.That(faults.Single().What, Does.Contain("has no files"));
     }
@@ -213,10 +194,9 @@ public sealed class ExternalJobTests : IDisposable
         }
         """;
 
-    private JobPlan Read(string text)
-    {
-        var faults = new List<Fault>();
-        var plan = JobFile.Of(text, PathOf("job.conf"), []).Read(faults);
-        return faults.Count == 0 ? plan : throw new FaultException(faults);
-    }
+    private TrainingJob Read(string text, params KeyValuePair<string, string>[] overrides) =>
+        TrainKind.Bind(JobContext.Read(JobFile.Of(text, PathOf("job.conf"), overrides).Compile()));
+
+    private JobSubmission Submit(string text) =>
+        JobSubmission.Prepare(JobFile.Of(text, PathOf("job.conf"), []), MadeUpStudy.Plan([]));
 }

@@ -1,3 +1,7 @@
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Client.Tests.JobFiles;
 
 /// <summary>No text that a researcher writes keeps a node busy.</summary>
@@ -21,7 +25,7 @@ public sealed class HugeJobTests
         var text = $"job {{ name = j, dataset = ward, analysis = describe, inputs = [{input}]\n"
             + $"dictionary {{ {columns} }} }}";
 
-        var refused = Assert.Throws<FaultException>(() => FederationJob.Parse(text, "job"))!;
+        var refused = Assert.Throws<FaultException>(() => JobFile.Of(text, "job", []).Compile())!;
 
         Assert.That(refused.Faults[0].Code, Is.EqualTo(expected));
     }
@@ -35,7 +39,8 @@ public sealed class HugeJobTests
               dictionary { "c*" { type = category, values = [{{names}}] } } }
             """;
 
-        Assert.That(() => FederationJob.Parse(text, "job"), Throws.Exception.Message.Contain("share a pattern"));
+        Assert.That(() => JobFile.Of(text, "job", []).Compile(),
+            Throws.Exception.Message.Contain("share a pattern"));
     }
 
     [TestCase("f*", "f", true)]

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 
@@ -18,7 +18,7 @@ public sealed class IdleSettingsTests
     [TestCase("model.kind = mlp", Algorithm.FedAvg)]
     [TestCase(Noise, Algorithm.FedAvg)]
     public void Only_a_regression_without_noise_gets_the_exact_fit_by_default(string keys, Algorithm expected) =>
-        Assert.That(Open(keys).ReadOrThrow().Training.Algorithm, Is.EqualTo(expected));
+        Assert.That(new TrainKind().ReadSettings(Open(keys).Read()).Training.Algorithm, Is.EqualTo(expected));
 
     [TestCase("training.learning-rate", "0.1", "", FedAvg)]
     [TestCase("cohort.fraction", "0.5", "", FedAvg)]
@@ -27,32 +27,54 @@ public sealed class IdleSettingsTests
     [TestCase("training.beta1", "0.5", "training.algorithm = fedadagrad", "training.algorithm = fedadam")]
     [TestCase("privacy.clip", "2", "", Noise)]
     [TestCase("evaluation.threshold", "0.3", "model.kind = linear-regression", "")]
-    [TestCase("training", "{ l2 = 0 }", "analysis = describe", "")]
+    [TestCase("cohort.fraction", "0.5", "analysis = describe", FedAvg)]
     public void A_setting_is_refused_exactly_where_it_has_no_effect(string key, string value, string idle, string used)
     {
-        foreach (var file in (JobFile[])[Open($"{idle}\n{key} = {value}"), Open(idle, KeyValuePair.Create($"job.{key}", value))])
-            Assert.That(() => file.ReadOrThrow(),
+        JobFile[] files = [Open($"{idle}\n{key} = {value}"), Open(idle, KeyValuePair.Create($"job.{key}", value))];
+        foreach (var file in files)
+            Assert.That(() => file.Read(),
                 Throws.InstanceOf<FaultException>().With.Message.Contains($"{key} has no effect, because"));
-        Assert.That(() => Open($"{used}\n{key} = {value}").ReadOrThrow(), Throws.Nothing);
+        Assert.That(() => Open($"{used}\n{key} = {value}").Read(), Throws.Nothing);
     }
 
     [Test]
     public void A_command_line_replaces_an_algorithm_with_its_settings_but_excuses_no_other_setting()
     {
-        var faults = new List<Fault>();
-        Open("training { algorithm = fedavg, learning-rate = 0.1, momentum = 0.5 }",
-            KeyValuePair.Create("job.training.algorithm", "newton")).Read(faults);
-        Assert.That(faults.Single().Where, Is.EqualTo("job.conf: job.training.momentum"));
+        var file = Open("training { algorithm = fedavg, learning-rate = 0.1, momentum = 0.5 }",
+            KeyValuePair.Create("job.training.algorithm", "newton"));
+        Assert.That(file.Faults.Single().Where, Is.EqualTo("job.conf: job.training.momentum"));
     }
 
     [Test]
-    public void All_settings_that_have_an_effect_make_the_same_job([Values("", FedAvg, Noise)] string keys)
+    public void The_listed_settings_leave_out_those_that_the_command_line_has_replaced()
     {
-        var file = Open(keys);
-        var (plan, settings) = (file.ReadOrThrow(), file.ListSettings());
-        IdleSettings.RemoveFrom(settings, plan);
-        var again = JobFile.Of(HoconWriter.Write(new JsonObject { ["job"] = settings }), "job.conf", []).ReadOrThrow();
-        Assert.That(PlanHash.Of(again), Is.EqualTo(PlanHash.Of(plan)));
+        var file = Open("training { algorithm = fedavg, learning-rate = 0.1 }",
+            KeyValuePair.Create("job.training.algorithm", "newton"));
+        Assert.That(file.ListSettings()["training"]!.AsObject().Select(pair => pair.Key), Is.EqualTo(["algorithm"]));
+    }
+
+    [Test]
+    public void A_key_of_another_analysis_is_refused_with_the_name_of_that_analysis()
+    {
+        var fault = Open("analysis = describe, training.l2 = 0").Faults.Single();
+
+        Assert.That((fault.Code, fault.Where), Is.EqualTo(("FA-1003", "job.conf: job.training")));
+        Assert.That(fault.Fix, Is.EqualTo("Remove it, or set analysis = train."));
+    }
+
+    [Test]
+    public void A_command_line_replaces_an_analysis_with_its_settings() =>
+        Assert.That(Open("training.l2 = 0", KeyValuePair.Create("job.analysis", "describe")).Faults, Is.Empty);
+
+    [TestCase("job.seed", "2")]
+    [TestCase("job.analysis", "describe")]
+    public void The_listed_settings_make_the_same_job(string key, string value)
+    {
+        var file = Open("training { algorithm = fedavg, learning-rate = 0.1 }", KeyValuePair.Create(key, value));
+
+        var again = JobFile.Of(HoconWriter.Write(new JsonObject { ["job"] = file.ListSettings() }), "job.conf", []);
+
+        Assert.That(again.Compile().Hash, Is.EqualTo(file.Compile().Hash));
     }
 
     private static JobFile Open(string keys, params KeyValuePair<string, string>[] overrides) =>

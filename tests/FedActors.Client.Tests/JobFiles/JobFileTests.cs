@@ -1,5 +1,10 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Tests.JobFiles;
@@ -17,27 +22,28 @@ public sealed class JobFileTests
     [Test]
     public void A_file_that_says_only_its_name_and_algorithm_gets_every_default()
     {
-        var (plan, faults) = Read("name = small, training.algorithm = fedavg");
+        var job = Read("name = small, training.algorithm = fedavg");
 
-        Assert.That(faults, Is.Empty);
-        Assert.That(plan.Training with { LocalLayers = [] },
-            Is.EqualTo(new TrainingPlan(Algorithm.FedAvg, 60, 5, LearningRate: 0, null, 1)
-            {
-                Server = new ServerPlan(Rate: 1, Momentum: 0.9, Beta1: 0.9, Beta2: 0.99, Tau: 0.001),
-                ProximalMu = 0.01,
-            }));
-        Assert.That(plan.Training.LocalLayers, Is.Empty);
-        Assert.That(plan.Cohort.Deadline, Is.EqualTo(TimeSpan.FromSeconds(60)));
-        Assert.That(plan.Evaluation.Metrics, Is.Empty);
-        Assert.That(plan.Evaluation with { Metrics = [] },
-            Is.EqualTo(new EvaluationPlan(5, Metric.Auroc, ByHospitals: true, MinimumPatients: 10)));
-        Assert.That(plan.SecureAggregation.RingBits, Is.EqualTo(32));
+        Assert.That(job.Terms.Cohort.Deadline, Is.EqualTo(TimeSpan.FromSeconds(60)));
+        var usual = new JobSettings { Privacy = new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true } };
+        var train = new TrainSettings { Target = new TargetSettings { Column = "y" } };
+        Assert.That(job.Compile().Settings, Is.EqualTo(SettingsJson.Write(usual.WithOwn(train))));
+    }
+
+    [Test]
+    public void Comments_the_order_of_keys_and_written_defaults_do_not_change_the_hash()
+    {
+        var plain = Read("name = small, training.algorithm = fedavg").Compile();
+        var wordy = Read("training { rounds = 60, algorithm = fedavg } # As usual.\nseed = 1, name = small").Compile();
+
+        Assert.That(wordy.Hash, Is.EqualTo(plain.Hash));
     }
 
     [TestCase("target = \"\"")]
     [TestCase("target { column = \"\" }")]
     public void A_target_without_a_name_is_refused(string target) => Assert.That(
-        Read($"name = small, {target}").Faults.Select(fault => fault.What), Has.Some.EqualTo("The name of the column is empty."));
+        FindFaults($"name = small, {target}").Select(fault => fault.What),
+        Has.Some.EqualTo("The name of the column is empty."));
 
     [TestCase(ModelKind.LogisticRegression, 30, 0.5)]
     [TestCase(ModelKind.LogisticRegression, 512, 0.03125)]
@@ -49,7 +55,7 @@ public sealed class JobFileTests
         {
             Outcome = ModelTraits.Of(kind).Outcomes[0],
         };
-        var training = Read("name = small").Plan.Training;
+        var training = ReadOwn("name = small").Training;
         Assert.That(training.For(model).LearningRate, Is.EqualTo(rate));
         Assert.That((training with { LearningRate = 0.3 }).For(model).LearningRate, Is.EqualTo(0.3));
     }
@@ -57,38 +63,33 @@ public sealed class JobFileTests
     [Test]
     public void A_job_sets_the_layers_of_a_perceptron_and_other_models_imply_their_outcome()
     {
-        var mlp = Read("name = small, model { kind = mlp, hidden = [16, 8], activation = relu }").Plan.Model;
+        var mlp = ReadModel("model { kind = mlp, hidden = [16, 8], activation = relu }");
         Assert.That((mlp.Hidden, mlp.Activation), Is.EqualTo((new[] { 16, 8 }, Activation.Relu)));
-        Assert.That(Read("name = small, model.kind = cox").Plan.Model.Outcome, Is.EqualTo(OutcomeKind.Survival));
-        Assert.That(Read("name = small, model.kind = softmax").Plan.Model.Outcome, Is.EqualTo(OutcomeKind.Class));
-        Assert.That(Read("name = small, model.kind = linear-regression").Plan.Model.Outcome,
-            Is.EqualTo(OutcomeKind.Real));
+        Assert.That(ReadModel("model.kind = cox, target { time = days, event = y }").Outcome,
+            Is.EqualTo(OutcomeKind.Survival));
+        Assert.That(ReadModel("model.kind = softmax").Outcome, Is.EqualTo(OutcomeKind.Class));
+        Assert.That(ReadModel("model.kind = linear-regression").Outcome, Is.EqualTo(OutcomeKind.Real));
     }
 
     [Test]
     public void A_perceptron_has_one_hidden_layer_by_default_and_none_with_an_empty_list()
     {
-        Assert.That(Read("name = small, model.kind = mlp").Plan.Model.Hidden, Is.EqualTo((int[])[16]));
-        Assert.That(Read("name = small, model { kind = mlp, hidden = [] }").Plan.Model.Hidden, Is.Empty);
-        Assert.That(Read("name = small, model.kind = mlp", new KeyValuePair<string, string>("job.model.hidden", "[]"))
-            .Plan.Model.Hidden, Is.Empty);
+        Assert.That(ReadModel("model.kind = mlp").Hidden, Is.EqualTo((int[])[16]));
+        Assert.That(ReadModel("model { kind = mlp, hidden = [] }").Hidden, Is.Empty);
+        Assert.That(ReadModel("model.kind = mlp", KeyValuePair.Create("job.model.hidden", "[]")).Hidden, Is.Empty);
     }
 
     [Test]
     public void A_comma_may_stand_between_sections()
     {
-        var (plan, faults) = Read("""
+        var job = Read("""
             name = small, training { rounds = 7 }, cohort { minimum = 4 } , inputs { "a }, b" { missing = drop }, c {} }
             """);
-        Assert.That(faults, Is.Empty);
-        Assert.That((plan.Training.Rounds, plan.Cohort.Minimum), Is.EqualTo((7, 4)));
-        Assert.That(Preparation.Of(plan.Model).Inputs.Select(input => input.Column),
-            Is.EqualTo(new[] { "a }, b", "c" }));
-    }
 
-    [Test]
-    public void Newton_sums_in_sixty_four_bits_unless_told_otherwise() =>
-        Assert.That(Read("name = small, training.algorithm = newton").Plan.SecureAggregation.RingBits, Is.EqualTo(64));
+        var train = new TrainKind().ReadSettings(job);
+        Assert.That((train.Training.Rounds, job.Cohort.Minimum), Is.EqualTo((7, 4)));
+        Assert.That(train.Inputs.Select(input => input.Column), Is.EqualTo(new[] { "a }, b", "c" }));
+    }
 
     private const string Profiles = """
         name = small
@@ -109,73 +110,44 @@ public sealed class JobFileTests
     {
         var mode = KeyValuePair.Create("job.privacy.mode", "patient-distributed");
         var epsilon = KeyValuePair.Create("job.privacy.epsilon", "4");
-        var (plan, faults) = Read(Profiles, mode, epsilon);
-        Assert.That(faults, Is.Empty);
-        Assert.That((plan.Training.Rounds, plan.Training.LocalSteps, plan.Privacy.Clip, plan.Privacy.Delta),
-            Is.EqualTo((80, 1, 3.0, 1e-5)));
-        Assert.That(Read(Profiles, new("job.training.rounds", "9"), mode, epsilon).Plan.Training.Rounds, Is.EqualTo(9));
-        Assert.That(Read(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Plan.Training.LocalSteps,
+        var privacy = Read(Profiles, mode, epsilon).Privacy;
+        Assert.That((privacy.Clip, privacy.Delta), Is.EqualTo((3.0, 1e-5)));
+        var training = ReadOwn(Profiles, mode, epsilon).Training;
+        Assert.That((training.Rounds, training.LocalSteps), Is.EqualTo((80, 1)));
+
+        Assert.That(ReadOwn(Profiles, new("job.training.rounds", "9"), mode, epsilon).Training.Rounds, Is.EqualTo(9));
+        Assert.That(ReadOwn(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Training.LocalSteps,
             Is.EqualTo(5));
-        Assert.That(Read(Profiles).Plan.Training.Rounds, Is.EqualTo(7));
-        Assert.That(Read(Profiles, new("job.privacy.mode", "patient-local"), epsilon).Plan.Training.Rounds,
+        Assert.That(ReadOwn(Profiles, new("job.privacy.mode", "patient-local"), epsilon).Training.Rounds,
             Is.EqualTo(7));
     }
 
     [TestCase("privacy.profiles.patient-lokal { }", "FA-1003", "Did you mean 'patient-local'?")]
     [TestCase("privacy.profiles.patient-local.trainig { }", "FA-1003", "Did you mean 'training'?")]
     public void A_profile_with_an_unknown_mode_or_section_is_refused(string line, string code, string says) =>
-        Assert.That(Read($"name = small, {line}").Faults.Select(fault => fault.ToString()),
+        Assert.That(FindFaults($"name = small, {line}").Select(fault => fault.ToString()),
             Has.One.Contains(code).And.One.Contains(says));
 
     [TestCase("fedavgm", 1)]
     [TestCase("fedadam", 0.1)]
     [TestCase("fedyogi", 0.1)]
     [TestCase("fedadagrad", 0.1)]
-    [TestCase("scaffold", 1)]
     public void The_servers_step_suits_its_algorithm_unless_told_otherwise(string algorithm, double rate)
     {
-        var plain = Read($"name = small, training.algorithm = {algorithm}");
-        var given = Read($"name = small, training {{ algorithm = {algorithm}, server-learning-rate = 0.7 }}");
-        Assert.That(plain.Plan.Training.Server.Rate, Is.EqualTo(rate));
-        Assert.That(given.Plan.Training.Server.Rate, Is.EqualTo(0.7));
+        var plain = ReadOwn($"name = small, training.algorithm = {algorithm}");
+        var given = ReadOwn($"name = small, training {{ algorithm = {algorithm}, server-learning-rate = 0.7 }}");
+        Assert.That(plain.Training.ChooseServerRate(), Is.EqualTo(rate));
+        Assert.That(given.Training.ChooseServerRate(), Is.EqualTo(0.7));
     }
-
-    [TestCase("median", Algorithm.Median)]
-    [TestCase("trimmed-mean", Algorithm.TrimmedMean)]
-    [TestCase("krum", Algorithm.Krum)]
-    [TestCase("multi-krum", Algorithm.MultiKrum)]
-    [TestCase("geometric-median", Algorithm.GeometricMedian)]
-    [TestCase("norm-bound", Algorithm.NormBound)]
-    public void A_robust_algorithm_with_plain_sums_gets_a_robust_plan_with_defaults(string name, Algorithm rule)
-    {
-        var (plan, faults) = Read($"name = small, training.algorithm = {name}, secure-aggregation.enabled = off");
-
-        Assert.That(faults, Is.Empty);
-        Assert.That(plan.Training.Robust, Is.EqualTo(new RobustPlan(rule, Faulty: 1, Selected: null, NormBound: null)));
-        Assert.That(Read("name = small").Plan.Training.Robust, Is.Null);
-    }
-
-    [TestCase("algorithm = scaffold")]
-    [TestCase("algorithm = median")]
-    [TestCase("local-layers = [bias]")]
-    public void Differential_privacy_is_refused_for_training_that_does_not_support_it(string training) => Assert.That(
-        Read($$"""
-            name = small
-            training { {{training}} }
-            secure-aggregation.enabled = off
-            privacy { mode = patient-local, epsilon = 2, delta = 0.00001, clip = 1 }
-            """).Faults.Select(fault => $"{fault.Code} {fault.Where}"),
-        Is.EqualTo(new[] { $"FA-1008 {_file}: job.privacy.mode" }));
 
     [Test]
     public void Overrides_win_over_the_file_in_their_order()
     {
-        var (plan, faults) = Read("name = small, training { rounds = 7 }",
+        var train = ReadOwn("name = small, training { rounds = 7 }",
             new("job.training.rounds", "8"), new("job.training.rounds", "9"), new("job.evaluation.metric", "log-loss"));
 
-        Assert.That(faults, Is.Empty);
-        Assert.That(plan.Training.Rounds, Is.EqualTo(9));
-        Assert.That(plan.Evaluation.Metric, Is.EqualTo(Metric.LogLoss));
+        Assert.That(train.Training.Rounds, Is.EqualTo(9));
+        Assert.That(train.Evaluation.Metric, Is.EqualTo("log-loss"));
     }
 
     [TestCase("training.rounds = 0", "FA-1005", "job.training.rounds", "0")]
@@ -193,17 +165,6 @@ public sealed class JobFileTests
     [TestCase("training.beta2 = 1", "FA-1005", "job.training.beta2", "1")]
     [TestCase("training.tau = 0", "FA-1005", "job.training.tau", "0")]
     [TestCase("training.proximal-mu = -1", "FA-1005", "job.training.proximal-mu", "-1")]
-    [TestCase("training.faulty = -1", "FA-1005", "job.training.faulty", "-1")]
-    [TestCase("training.selected = 0", "FA-1005", "job.training.selected", "0")]
-    [TestCase("training.norm-bound = 0", "FA-1005", "job.training.norm-bound", "0")]
-    [TestCase("training.algorithm = median", "FA-1050", "job.training.algorithm", "median")]
-    [TestCase("training.algorithm = multi-krum", "FA-1050", "job.training.algorithm", "multi-krum")]
-    [TestCase("training { algorithm = fedavg, local-layers = [bias, bias] }", "FA-1009", "job.training.local-layers", "twice")]
-    [TestCase("training.local-layers = bias", "FA-1004", "job.training.local-layers", "bias")]
-    [TestCase("training { algorithm = scaffold, local-layers = [bias] }", "FA-1008", "job.training.local-layers",
-        "scaffold")]
-    [TestCase("training { algorithm = newton, local-layers = [bias] }", "FA-1008", "job.training.local-layers",
-        "newton")]
     [TestCase("model.kind = logistic", "FA-1007", "job.model.kind", "Did you mean 'logistic-regression'?")]
     [TestCase("model { kind = mlp, hidden = [16, 0] }", "FA-1005", "job.model.hidden", "0")]
     [TestCase("model { kind = mlp, hidden = [wide] }", "FA-1004", "job.model.hidden", "wide")]
@@ -211,15 +172,14 @@ public sealed class JobFileTests
     [TestCase("model { kind = mlp, activation = sigmoid }", "FA-1007", "job.model.activation", "sigmoid")]
     [TestCase("model.hidden = [16]", "FA-1003", "job.model.hidden", "hidden")]
     [TestCase("model.kind = mlp, training.algorithm = newton", "FA-1008", "job.training.algorithm", "mlp")]
-    [TestCase("evaluation.metric = auc", "FA-1007", "job.evaluation.metric", "Did you mean 'auroc'?")]
+    [TestCase("evaluation.metric = auc", "FA-1040", "job.evaluation.metric", "Choose one of: auroc")]
     [TestCase("evaluation.every = 0", "FA-1005", "job.evaluation.every", "0")]
     [TestCase("cohort.fraction = 1.5", "FA-1005", "job.cohort.fraction", "1.5")]
     [TestCase("cohort.deadline = 60", "FA-1004", "job.cohort.deadline", "60")]
     [TestCase("cohort.minimum-sample-share = 2", "FA-1005", "job.cohort.minimum-sample-share", "2")]
     [TestCase("cohort.require = [a, a]", "FA-1009", "job.cohort.require", "a")]
     [TestCase("cohort.require = a", "FA-1004", "job.cohort.require", "a")]
-    [TestCase("cohort.minimum = 2, secure-aggregation.enabled = on", "FA-1008", "job.cohort.minimum", "2")]
-    [TestCase("secure-aggregation.enabled = perhaps", "FA-1004", "job.secure-aggregation.enabled", "perhaps")]
+    [TestCase("cohort.minimum = 2", "FA-1008", "job.cohort.minimum", "3")]
     [TestCase("secure-aggregation.ring-bits = 48", "FA-1007", "job.secure-aggregation.ring-bits", "48")]
     [TestCase("secure-aggregation.ring-bits = 32, training.algorithm = newton", "FA-1008",
         "job.secure-aggregation.ring-bits", "32")]
@@ -244,7 +204,6 @@ public sealed class JobFileTests
     [TestCase("privacy { mode = off, epsilon = 1 }", "FA-1008", "job.privacy.epsilon", "off")]
     [TestCase("privacy.spare = -0.5", "FA-1005", "job.privacy.spare", "-0.5")]
     [TestCase("privacy.epsilom = 1", "FA-1003", "job.privacy.epsilom", "Did you mean 'epsilon'?")]
-    [TestCase("evaluation.metric = auc", "FA-1007", "job.evaluation.metric", "auc")]
     [TestCase("evaluation.keep = bset", "FA-1007", "job.evaluation.keep", "Did you mean 'best'?")]
     [TestCase("evaluation.patience = 0", "FA-1005", "job.evaluation.patience", "0")]
     [TestCase("evaluation.patience = long", "FA-1004", "job.evaluation.patience", "long")]
@@ -261,7 +220,7 @@ public sealed class JobFileTests
     public void A_bad_value_is_refused_with_its_number_path_value_and_remedy(
         string line, string code, string path, string says)
     {
-        var faults = Read($"name = small\n{line}").Faults;
+        var faults = FindFaults($"name = small\n{line}");
 
         Assert.That(faults.Select(fault => fault.Code), Is.EqualTo(new[] { code }), string.Join('\n', faults));
         Assert.That(faults[0].Where, Is.EqualTo($"{_file}: {path}"));
@@ -272,8 +231,8 @@ public sealed class JobFileTests
     [Test]
     public void All_faults_of_a_file_are_reported_together() =>
         Assert.That(
-            Read("training { rounds = 0, algorithm = magic }\ncohort.minimum = none").Faults.Select(fault =>
-                fault.Code),
+            FindFaults("training { rounds = 0, algorithm = magic }\ncohort.minimum = none")
+                .Select(fault => fault.Code),
             Is.EquivalentTo(new[] { "FA-1006", "FA-1005", "FA-1007", "FA-1004" }));
 
     [Test]
@@ -309,7 +268,7 @@ public sealed class JobFileTests
     [TestCase("learning-rate", "'job.training.learning-rate'")]
     public void A_key_outside_the_job_section_is_refused_with_the_correct_path(string key, string meant)
     {
-        var fault = Read("name = small", new KeyValuePair<string, string>(key, "3")).Faults.Single();
+        var fault = FindFaults("name = small", new KeyValuePair<string, string>(key, "3")).Single();
         Assert.That(fault.Where, Is.EqualTo($"{_file}: {key.Split('.')[0]}"));
         Assert.That(fault.ToString(), Does.StartWith("FA-1003").And.Contain($"Did you mean {meant}?"));
     }
@@ -319,15 +278,25 @@ public sealed class JobFileTests
     [TestCase("job.inputs.age.centre", "0", new[] { "age", "wbc" })]
     public void New_inputs_on_the_command_line_replace_those_of_the_file(string key, string value, string[] inputs)
     {
-        var (plan, faults) = Read("name = small, inputs { age {}, wbc {} }", new KeyValuePair<string, string>(key, value));
-        Assert.That(faults, Is.Empty);
-        Assert.That(Preparation.Of(plan.Model).Inputs.Select(input => input.Column), Is.EquivalentTo(inputs));
+        var train = ReadOwn("name = small, inputs { age {}, wbc {} }", KeyValuePair.Create(key, value));
+        Assert.That(train.Inputs.Select(input => input.Column), Is.EquivalentTo(inputs));
     }
 
-    private (JobPlan Plan, List<Fault> Faults) Read(string body, params KeyValuePair<string, string>[] overrides)
+    private JobFile Open(string body, params KeyValuePair<string, string>[] overrides)
     {
         File.WriteAllText(_file, $"job {{\ntarget = y\n{body}\n}}\n");
-        var faults = new List<Fault>();
-        return (JobFile.Open(_file, overrides).Read(faults), faults);
+        return JobFile.Open(_file, overrides);
     }
+
+    private JobContext Read(string body, params KeyValuePair<string, string>[] overrides) =>
+        Open(body, overrides).Read();
+
+    private TrainSettings ReadOwn(string body, params KeyValuePair<string, string>[] overrides) =>
+        new TrainKind().ReadSettings(Read(body, overrides));
+
+    private ModelPlan ReadModel(string keys, params KeyValuePair<string, string>[] overrides) =>
+        ReadOwn($"name = small, {keys}", overrides).Model.ToPlan();
+
+    private ImmutableArray<Fault> FindFaults(string body, params KeyValuePair<string, string>[] overrides) =>
+        Assert.Throws<FaultException>(() => Open(body, overrides).Compile())!.Faults;
 }

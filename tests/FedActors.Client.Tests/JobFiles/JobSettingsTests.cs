@@ -1,6 +1,10 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -9,8 +13,8 @@ public sealed class JobSettingsTests
     [Test]
     public void Reference_conf_follows_from_the_settings()
     {
-        var path = Path.Combine(SampleData.Repository, "hocon", "reference.conf");
-        var generated = ReferenceFile.Updated(File.ReadAllLines(path));
+        var path = Path.Combine(Checkout.Root, "hocon", "reference.conf");
+        var generated = ReferenceFile.Updated(File.ReadAllLines(path), AnalysisCatalog.BuiltIn);
         if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
             File.WriteAllText(path, string.Join('\n', generated) + '\n');
 
@@ -18,28 +22,21 @@ public sealed class JobSettingsTests
     }
 
     [Test]
-    public void A_new_setting_needs_only_a_property_with_its_meaning() =>
-        Assert.That(ReferenceFile.LinesOf(typeof(NewPlan), ""),
-            Is.EqualTo(new[] { "# Length of the first step.", "first-step = 0.25" }));
-
-    [Test]
     public void The_meaning_of_a_setting_names_all_its_values()
     {
+        Type[] general = [typeof(JobTerms), typeof(JobSettings), typeof(InputSettings)];
         var unnamed =
-            from record in ReferenceFile.Sections.SelectMany(section => section.Records)
-            from one in SettingFields.Of(record)
+            from record in general.Concat(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.SettingsType))
+            from one in ListFields(record)
             where one is { Setting: not null, Property.PropertyType.IsEnum: true }
             from Enum value in Enum.GetValues(one.Property.PropertyType)
-            where !one.Setting!.Meaning.Contains(EnumText.Of(value))
+            where !one.Setting!.Meaning.Contains(EnumText.Of(value), StringComparison.OrdinalIgnoreCase)
             select value;
 
-        // job.analysis = describe sets these two.
-        Assert.That(unnamed.Except([ModelKind.None, Algorithm.Sum]), Is.Empty);
+        // No job can choose this one.
+        Assert.That(unnamed.Except([Algorithm.Sum]), Is.Empty);
     }
 
-    private sealed record NewPlan
-    {
-        [Setting("Length of the first step.")]
-        public double FirstStep { get; init; } = 0.25;
-    }
+    private static IEnumerable<SettingField> ListFields(Type record) => SettingFields.Of(record).SelectMany(field =>
+        SettingRanges.HasSettings(field.Property.PropertyType) ? ListFields(field.Property.PropertyType) : [field]);
 }

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
+using System.Text.Json;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
@@ -11,16 +13,13 @@ public sealed class PlanHashTests
     [Test]
     public void Each_property_changes_the_hash_unless_it_may_change_during_a_run()
     {
-        var plan = Plans.Small(secure: true);
-        plan = plan with
-        {
-            Training = plan.Training with { Robust = new RobustPlan(Algorithm.Krum, 1, null, null) },
-            Evaluation = plan.Evaluation with { ByHospitals = true },
-        };
+        var job = Plans.Small();
 
-        var unhashed = ChangeEach(plan).Where(change => PlanHash.Of((JobPlan)change.Record) == PlanHash.Of(plan));
+        // Compiling fills in these two.
+        var changes = ChangeEach(job).Where(change => change.Property is not ("Settings" or "Own"));
+        var unhashed = changes.Where(change => ((SmallJob)change.Record).Compile().Hash == job.Compile().Hash);
 
-        string[] free = ["Deadline", "Attempts", "Patience"];
+        string[] free = ["Deadline", "Attempts", "Patience", "PhaseDeadline"];
         Assert.That(unhashed.Select(change => change.Property), Is.EquivalentTo(free));
     }
 
@@ -43,14 +42,16 @@ public sealed class PlanHashTests
 
     private static object Alter(object? value, Type type) => value switch
     {
+        JsonElement json => json,
         bool flag => !flag,
-        Enum => Enum.ToObject(type, 77),
+        Enum name => Enum.GetValues(type).Cast<Enum>().First(other => !other.Equals(name)),
         TimeSpan time => time + TimeSpan.FromTicks(1),
         ImmutableArray<string> texts => texts.Add(""),
-        ImmutableArray<int> numbers => numbers.Add(0),
+        ImmutableArray<InputSettings> inputs => inputs.Add(new InputSettings("other")),
         ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
         ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
+        _ when type == typeof(ImmutableArray<int>) => ImmutableArray.Create(77),
         _ when type == typeof(Digest) => Digest.Of([77]),
         _ => Convert.ChangeType(77, type, null),
     };

@@ -1,9 +1,12 @@
 using System.Collections;
-using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
+using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Analyses.Inputs;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -11,57 +14,89 @@ namespace FedActors.Client.Tests.JobFiles;
 internal static class ReferenceFile
 {
     private const int Columns = 120;
+    private const string Indent = "  ";
+    private const string FirstLineOfNodes = "# The keys of a node file.";
 
-    /// <summary>The line that opens each section, and the records with the section's settings.</summary>
-    public static (string Opening, Type[] Records)[] Sections { get; } =
+    /// <summary>Replaces all lines before the keys of a node.</summary>
+    public static List<string> Updated(IEnumerable<string> file, AnalysisCatalog catalog) =>
     [
-        ("job {", [typeof(JobPlan)]),
-        ("  model {", [typeof(ModelPlan)]),
-        ("  training {", [typeof(TrainingPlan), typeof(ServerPlan), typeof(RobustPlan)]),
-        ("  cohort {", [typeof(CohortRules)]),
-        ("  secure-aggregation {", [typeof(SecureAggregationPlan)]),
-        ("  privacy {", [typeof(PrivacyPlan)]),
-        ("  evaluation {", [typeof(EvaluationPlan)]),
-        ("  # target {", [typeof(TargetPlan)]),
-        ("  # inputs { age {", [typeof(InputPlan)]),
+        .. ReferenceTexts.Header.Split('\n'),
+        "",
+        .. Enclose("job", ListGeneralKeys()),
+        .. catalog.Kinds.SelectMany(ListAnalysis),
+        "",
+        .. file.SkipWhile(line => !line.StartsWith(FirstLineOfNodes, StringComparison.Ordinal)),
     ];
 
-    /// <summary>Replaces the first paragraph of each section, and keeps all other lines.</summary>
-    public static List<string> Updated(IEnumerable<string> file)
+    /// <summary>The section of an analysis, after an empty line.</summary>
+    public static IEnumerable<string> ListAnalysis(AnalysisKind analysis) =>
+    [
+        "",
+        .. Wrap($"The further keys of analysis = {analysis.Name}. {analysis.Summary}", depth: 0),
+        .. Enclose("job", ListKeys(analysis.SettingsType, depth: 1)),
+    ];
+
+    private static IEnumerable<string> ListGeneralKeys()
     {
-        var lines = file.ToList();
-        foreach (var (opening, records) in Sections)
-        {
-            var first = lines.IndexOf(opening) + 1;
-            var end = lines.FindIndex(first, line => line.Trim(' ', '#', '}').Length == 0);
-            var indent = new string(' ', opening.TakeWhile(letter => letter == ' ').Count() + 2);
-            lines.RemoveRange(first, end - first);
-            lines.InsertRange(first, records.SelectMany(record => LinesOf(record, indent)));
-        }
-        return lines;
+        var plain = new[] { typeof(JobTerms), typeof(JobSettings) }.SelectMany(record => ListPlain(record, depth: 1));
+        var sections = ListSections(typeof(JobTerms), depth: 1).Concat(ListSections(typeof(JobSettings), depth: 1));
+        return [.. plain, .. sections, "", .. ReferenceTexts.Data.Split('\n')];
     }
 
-    /// <summary>The meaning, key and default of each setting of a record.</summary>
-    public static IEnumerable<string> LinesOf(Type record, string indent)
+    private static IEnumerable<string> ListKeys(Type record, int depth)
+    {
+        var further = ReferenceTexts.FurtherKeys.GetValueOrDefault(record)?.Split('\n') ?? [];
+        List<string> lines = [.. ListPlain(record, depth), .. further, .. ListSections(record, depth)];
+        return lines.SkipWhile(line => line.Length == 0);
+    }
+
+    private static IEnumerable<string> ListPlain(Type record, int depth, string? section = null)
     {
         var constructor = SettingFields.ConstructorOf(record);
         var declared = constructor.Invoke(
             [.. constructor.GetParameters().Select(one => one.HasDefaultValue ? one.DefaultValue : null)]);
         foreach (var field in SettingFields.Of(record))
         {
-            if (field.Setting is not { } setting)
+            if (field.Setting is not { } setting || setting.Section != section || IsSection(field))
                 continue;
-            foreach (var line in Wrapped(setting.Meaning, indent + "#"))
+            foreach (var line in Wrap(setting.Meaning, depth))
                 yield return line;
-            // A key that applies to only some models or columns is commented out. Other jobs would reject it as
-            // unknown.
-            var isComment = setting.Example is not null || setting.Of != 0 || declared is InputPlan;
-            var value = setting.Default ?? setting.Example ?? TextOf(field.Property.GetValue(declared), setting);
-            yield return $"{indent}{(isComment ? "# " : "")}{field.Key} = {value}";
+            // A key that applies to only some models or columns is commented out. Other jobs would reject it.
+            var isComment = setting.Example is not null || setting.OnlyFor is not null || declared is InputSettings;
+            var value = setting.Default ?? setting.Example ?? Write(field.Property.GetValue(declared), setting);
+            yield return $"{(isComment ? "# " : "")}{field.Key} = {value}";
         }
     }
 
-    private static string TextOf(object? value, SettingAttribute setting) => value switch
+    private static bool IsSection(SettingField field) => SettingRanges.HasSettings(field.Property.PropertyType);
+
+    private static IEnumerable<string> ListSections(Type record, int depth) =>
+        SettingFields.Of(record).SelectMany(field => ListSection(field, depth));
+
+    private static IEnumerable<string> ListSection(SettingField field, int depth)
+    {
+        var type = field.Property.PropertyType;
+        if (type == typeof(ImmutableArray<InputSettings>))
+        {
+            var keys = Enclose("# inputs { age", ListKeys(typeof(InputSettings), depth + 1), "# } }");
+            return ["", .. Wrap(ReferenceTexts.Inputs, depth), .. keys];
+        }
+        if (type == typeof(TargetSettings))
+        {
+            var keys = Enclose("# target", ListKeys(type, depth + 1), "# }");
+            return ["", .. Wrap(ReferenceTexts.Target, depth), .. keys];
+        }
+        if (!IsSection(field))
+            return [];
+        var meaning = field.Setting?.Meaning ?? ReferenceTexts.Sections.GetValueOrDefault(type);
+        var moved = ListPlain(typeof(JobTerms), depth + 1, section: field.Key);
+        return ["", .. Wrap(meaning, depth), .. Enclose(field.Key, ListKeys(type, depth + 1).Concat(moved))];
+    }
+
+    private static IEnumerable<string> Enclose(string name, IEnumerable<string> lines, string end = "}") =>
+        [$"{name} {{", .. lines.Select(line => line.Length == 0 ? "" : Indent + line), end];
+
+    private static string Write(object? value, SettingAttribute setting) => value switch
     {
         null or 0 or 0.0 when setting.Word is { } word => word,
         bool isOn => isOn ? "on" : "off",
@@ -69,21 +104,21 @@ internal static class ReferenceFile
         TimeSpan time => $"{time.TotalSeconds}s",
         int or long or double => $"{value}".ToLowerInvariant(),
         string text => $"\"{text}\"",
-        IEnumerable<string> texts when texts.Any(text => text.Contains('*')) =>
-            $"[{string.Join(", ", texts.Select(text => TextOf(text, setting)))}]",
-        IEnumerable list => $"[{string.Join(", ", list.Cast<object>())}]",
+        IEnumerable list => $"[{string.Join(", ", list.Cast<object>().Select(item => Write(item, setting)))}]",
         _ => throw new InvalidOperationException($"This setting needs a Default or an Example: {setting.Meaning}"),
     };
 
-    private static IEnumerable<string> Wrapped(string text, string start)
+    private static IEnumerable<string> Wrap(string? text, int depth)
     {
-        var line = start;
+        if (text is null)
+            yield break;
+        var line = "#";
         foreach (var word in text.Split(' '))
         {
-            if (line.Length + 1 + word.Length > Columns)
+            if (depth * Indent.Length + line.Length + 1 + word.Length > Columns)
             {
                 yield return line;
-                line = start;
+                line = "#";
             }
             line += " " + word;
         }

@@ -44,15 +44,16 @@ public sealed class ConsoleTests : StudyFixture
     [Category(Needs.Browser)]
     public async Task A_cell_explains_a_missing_hospital_and_each_page_says_when_the_hub_is_unreachable()
     {
+        StudyHospitals = ["berlin", "madrid", "milan", "paris", "rome"];
         await using var browser = await Chromium.StartAsync();
         var olga = Office.Enrol(Role.Operator, "olga");
         var audrey = Office.Enrol(Role.Auditor, "audrey");
-        await StartAsync("secure-sums-only = off");
+        await StartAsync();
         using var console = Serve(olga, out var link);
         var page = await browser.OpenAsync(link);
         var menu = await browser.InspectMenuAsync(page, "operator");
-        // This job goes on with two hospitals. So its rounds lack berlin, whenever the suspension arrives.
-        Propose("long", "training.rounds = 100000, secure-aggregation.enabled = off, cohort.minimum = 2");
+        // This job goes on with four hospitals. So its rounds lack berlin, whenever the suspension arrives.
+        Propose("long", "training.rounds = 100000");
         ApproveEverywhere();
         Research($"job submit {In("long.conf")} --study trial");
         var job = $"{new Uri(link, "../jobs/trial.long")}";

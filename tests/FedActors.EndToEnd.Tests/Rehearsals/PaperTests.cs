@@ -1,6 +1,8 @@
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.TestKit.Reference;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;

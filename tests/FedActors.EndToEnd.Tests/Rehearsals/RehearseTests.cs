@@ -4,7 +4,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Records;
 using FedActors.Simulation.Rehearsals;
@@ -38,7 +40,7 @@ public sealed class RehearseTests
     [Category("Slow")]
     [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
     [TestCase("training { algorithm = newton, rounds = 20, l2 = 0 }, evaluation.held-out = 0")]
-    [TestCase("model.kind = mlp, training.batch-size = 8, secure-aggregation.enabled = off")]
+    [TestCase("model.kind = mlp, training.batch-size = 8")]
     [TestCase("inputs { sex {}, \"*\" { centre = 40, scale = 20 } }")]
     [TestCase("training.batch-size = 8, data.query = \"SELECT hospital, sex, age, sick FROM 'patients.csv'\"")]
     public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model(string settings)

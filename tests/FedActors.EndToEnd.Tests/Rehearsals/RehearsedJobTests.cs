@@ -1,15 +1,16 @@
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
-using FedActors.Data;
+using FedActors.Core.Settings;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
-using FedActors.Simulation;
 using FedActors.Simulation.Faults;
+using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
@@ -22,7 +23,7 @@ public sealed class RehearsedJobTests
     {
         using var job = new MadeUpJob("""inputs { age { missing = drop }, crp { transform = log }, "*" { missing = drop } }""");
 
-        var inputs = Preparation.Of(ReadAtHub(job.Options).Model).Inputs;
+        var inputs = ReadAtHub(job.Options).Model.Preparation.Inputs;
 
         Assert.That(inputs.Select(input => $"{input.Column} {input.Transform} {input.Missing}"),
             Is.EqualTo(["sex None Drop", "crp Log Mean", "age None Drop", "days None Drop"]));
@@ -51,10 +52,10 @@ public sealed class RehearsedJobTests
     {
         var dictionary = DictionaryFile.Write([new DeclaredColumn(name, ColumnType.Category) { Values = [name, "b"] }]);
 
-        var plan = FederationJob.Parse($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf");
+        var file = JobFile.Of($"job {{ name = a, analysis = describe, dataset = b\n{dictionary} }}", "job.conf", []);
 
-        var input = Preparation.Of(plan.Model).Inputs.Single();
-        Assert.That((input.Column, input.Values[0]), Is.EqualTo((name, name)));
+        var column = JobContext.Read(file.Compile()).Dictionary.Single();
+        Assert.That((column.Name, column.Values[0]), Is.EqualTo((name, name)));
     }
 
     [Test]
@@ -116,7 +117,8 @@ public sealed class RehearsedJobTests
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         File.WriteAllText(file, "precious");
 
-        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number, Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
+        Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number,
+            Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
         Assert.That(Directory.GetFiles(job.Out, "*", SearchOption.AllDirectories), Is.EqualTo([file]));
     }
 
@@ -137,8 +139,11 @@ public sealed class RehearsedJobTests
         Assert.That(model, Does.Not.Exist);
     }
 
-    private static JobPlan ReadAtHub(SimulationOptions options) =>
-        FederationJob.Parse(RehearsedJob.Load(options, long.MaxValue, CancellationToken.None).Text, "job.conf");
+    private static TrainingJob ReadAtHub(SimulationOptions options)
+    {
+        var text = RehearsedJob.Load(options, long.MaxValue, CancellationToken.None).Text;
+        return TrainKind.Bind(JobContext.Read(JobFile.Of(text, "job.conf", []).Compile()));
+    }
 
     private static Fault Refusal(Action action) => Assert.Throws<FaultException>(() => action())!.Faults.Single();
 }

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using FedActors.Analyses.Training;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
@@ -66,8 +68,8 @@ public sealed class KillTests : IAsyncDisposable
     [Test]
     public async Task A_restarted_hospital_reports_the_restored_ledger_of_another_hospital_to_a_new_hub()
     {
-        const string Noisy = "secure-aggregation.enabled = off, privacy { mode = patient-local, epsilon = 2 }";
-        Write(rounds: 4, Noisy, hospital: "secure-sums-only = off", hasLedgers: true);
+        const string Noisy = "privacy { mode = patient-local, epsilon = 2 }";
+        Write(rounds: 4, Noisy, hasLedgers: true);
         await StartAndWaitForAsync("Job study.small is done");
         foreach (var node in _federation.Nodes)
             await KillAsync(node);

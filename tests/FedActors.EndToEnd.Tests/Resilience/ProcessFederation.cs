@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Npgsql;

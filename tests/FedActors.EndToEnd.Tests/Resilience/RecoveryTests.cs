@@ -20,9 +20,7 @@ public sealed class RecoveryTests
         if (isPacked && !File.Exists(packed))
             Assert.Fail("Run 'dotnet cake --target=Pack' before this test.");
         await using var federation = new ProcessFederation { Program = isPacked ? packed : null };
-        federation.Write(
-            $"training {{ rounds = {Rounds + 20} }}\ncohort {{ minimum = 3 }}\nsecure-aggregation.enabled = off",
-            "management.port = off", hospital: "secure-sums-only = off");
+        federation.Write($"training.rounds = {Rounds + 20}", "management.port = off");
         await federation.BeginAsync();
         // Round 1 gives the bare startup time. The last round shows how much time 1,000 rounds add.
         foreach (var round in (int[])[1, Rounds])

@@ -1,6 +1,5 @@
 using System.Runtime.Versioning;
 using FedActors.Runtime.Membership;
-using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
@@ -98,35 +97,34 @@ public sealed class SiteChangeTests
         }
     }
 
-    // Uses plain sums, because a secure sum of three hospitals needs all three.
+    // A secure sum of five hospitals can do without one.
     [Test]
     public async Task A_hospital_that_slept_through_its_round_is_left_out_of_it_and_takes_part_in_the_next()
     {
-        // A plain round can take 10 ms. The job must outlast the signals of a busy test process.
-        const int Rounds = 400;
-        await using var federation = new ProcessFederation();
+        // The job must outlast the signals of a busy test process.
+        const int Rounds = 150;
+        await using var federation = new ProcessFederation(hospitals: ["berlin", "madrid", "milan", "paris", "rome"]);
         federation.Write(
             $$"""
             training { rounds = {{Rounds}} }
-            cohort { minimum = 2, attempts = 1000, deadline = 3s }
-            secure-aggregation.enabled = off
-            """, "patience = 5s, management.port = off", hospital: "secure-sums-only = off");
+            cohort { minimum = 4, attempts = 1000, deadline = 3s }
+            """, "patience = 5s, management.port = off");
         await federation.BeginAsync();
-        await federation.WhoSaysAsync("is committed with 3 hospitals", "hub");
+        await federation.WhoSaysAsync("is committed with 5 hospitals", "hub");
 
         federation.Signal("berlin", "STOP");
-        await federation.SaysNextAsync("is committed with 2 hospitals", "hub");
+        await federation.SaysNextAsync("is committed with 4 hospitals", "hub");
         // berlin resumes and answers a request from a round that is already over.
         federation.Signal("berlin", "CONT");
-        await federation.SaysNextAsync("is committed with 3 hospitals", "hub");
+        await federation.SaysNextAsync("is committed with 5 hospitals", "hub");
         // Next, berlin is killed and loses its in-memory state.
         Assert.That(await federation.EndAsync("berlin", "KILL"), Is.EqualTo(ProcessFederation.Killed));
-        await federation.SaysNextAsync("is committed with 2 hospitals", "hub");
-        // Two hospitals could finish the job before berlin has started. One alone cannot.
+        await federation.SaysNextAsync("is committed with 4 hospitals", "hub");
+        // Four hospitals could finish the job before berlin has started. Three cannot.
         federation.Signal("madrid", "STOP");
         federation.Start("berlin");
         await federation.WhoSaysAsync("is attached to its hub", "berlin");
-        var isBack = federation.SaysNextAsync("is committed with 3 hospitals", "hub");
+        var isBack = federation.SaysNextAsync("is committed with 5 hospitals", "hub");
         federation.Signal("madrid", "CONT");
         await isBack;
 

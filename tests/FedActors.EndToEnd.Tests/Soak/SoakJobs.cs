@@ -4,15 +4,13 @@ using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
-using FedActors.Core.Studies;
 using FedActors.EndToEnd.Tests.Resilience;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
-using FedActors.Node.Configuration;
+using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Soak;
 
@@ -200,7 +198,8 @@ internal sealed class SoakJobs(ProcessFederation federation)
         };
     }
 
-    private NodePlan ReadNode(string hospital) => NodeFile.Read(federation.Office.PathOf(hospital, "node.conf"));
+    private HospitalNode ReadNode(string hospital) =>
+        HospitalNode.Read(federation.Office.PathOf(hospital, "node.conf"));
 
     private sealed record Approval(string Hospital, string Job);
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
 using FedActors.EndToEnd.Tests.Resilience;
-using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Soak;
 

@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using FedActors.EndToEnd.Tests.Resilience;
-using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Soak;
 

@@ -1,9 +1,10 @@
 using Akka.Configuration.Hocon;
-using FedActors.Core.Faults;
+using FedActors.Client.JobFiles;
+using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 
-namespace FedActors.Client.Tests.JobFiles;
+namespace FedActors.Cli.Tests;
 
 /// <summary>A template with an unset variable writes null into a file.</summary>
 public sealed class EmptyValueTests
@@ -37,7 +38,8 @@ public sealed class EmptyValueTests
             File.WriteAllText(file, $"{valid}\n{line}\n");
             try
             {
-                ConfigFile.Check(file, _ => default);
+                if (ConfigFile.Check(file) == "job")
+                    JobFile.Open(file, []).Validate();
                 return "accepted";
             }
             catch (FaultException e)

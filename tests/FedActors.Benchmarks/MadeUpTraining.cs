@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Benchmarks;
+
+/// <summary>A job that only trains: its inputs x0, x1, ... are scaled already, and nobody tests its model.</summary>
+/// <param name="Patients">At all hospitals together.</param>
+internal sealed record MadeUpTraining(int Features, long Patients, TrainingPlan Training)
+{
+    public const string Dataset = "made-up";
+
+    public static AnalysisFactory Analyses { get; } = job => TrainingRounds.Alone(TrainKind.Bind(job));
+
+    public ModelSettings Model { get; init; } = new();
+
+    /// <summary>The number of classes of the target; 0 for yes or no.</summary>
+    public int Classes { get; init; }
+
+    /// <summary>The fewest hospitals in a sum.</summary>
+    public int Minimum { get; init; } = 3;
+
+    public int WeightCap { get; init; } = 4096;
+
+    public PrivacyPlan Privacy { get; init; } = new(PrivacyMode.Off);
+
+    public static ImmutableArray<string> NameFeatures(int count) =>
+        [.. Enumerable.Range(0, count).Select(i => $"x{i}")];
+
+    /// <summary>One gradient step in each round.</summary>
+    public static TrainingPlan TakeSingleSteps(int rounds) =>
+        new(Algorithm.FedAvg, rounds, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0);
+
+    public static IHospitalData ToData(PatientTable patients) => new TrainerData(new TabularTrainer(patients));
+
+    public TrainingJob Bind() => TrainKind.Bind(JobContext.Read(Compile()));
+
+    public CompiledJob Compile()
+    {
+        ImmutableArray<string> classes = [.. Enumerable.Range(0, Classes).Select(i => $"class{i}")];
+        var target = Classes == 0
+            ? new DeclaredColumn("y", ColumnType.Boolean)
+            : new DeclaredColumn("y", ColumnType.Category) { Values = classes };
+        var settings = new JobSettings
+        {
+            Dataset = Dataset,
+            Patients = Patients,
+            Dictionary = [new DeclaredColumn("x*", ColumnType.Number), target],
+            SecureAggregation = new SecureAggregationPlan { RingBits = 32, WeightCap = WeightCap },
+            Privacy = Privacy,
+        };
+        var train = new TrainSettings
+        {
+            Model = Model,
+            Inputs = [.. NameFeatures(Features).Select(name => new InputSettings(name) { Centre = 0, Scale = 1 })],
+            Target = new TargetSettings { Column = "y", Classes = classes },
+            Training = Training,
+            Evaluation = new EvaluationPlan { ByHospitals = false },
+        };
+        var deadline = TimeSpan.FromHours(1);
+        var cohort = new CohortRules { Minimum = Minimum, Deadline = deadline, Attempts = 1 };
+        var terms = new JobTerms("bench", cohort) { PhaseDeadline = deadline };
+        return new JobContext(terms, settings.WithOwn(train)).Compile();
+    }
+}

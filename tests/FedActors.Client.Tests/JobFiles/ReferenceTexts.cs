@@ -1,0 +1,84 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Validation;
+using FedActors.Core.Settings;
+
+namespace FedActors.Client.Tests.JobFiles;
+
+/// <summary>What <c>reference.conf</c> says about the keys of a job that are read by hand.</summary>
+internal static class ReferenceTexts
+{
+    public const string Header = """
+        # Every key of job and node files, with its meaning, unit and default. A file replaces these values.
+        # First come the keys of all jobs, then those of each analysis, then those of a node.
+        # For developers: the keys of jobs are generated from the Setting attributes of their records, and from
+        # tests/FedActors.Client.Tests/JobFiles/ReferenceTexts.cs. After a change, run: dotnet cake --target=Reference
+        """;
+
+    public const string Inputs = "The columns that the job uses: inputs = [age, sex]. Left out: all declared columns "
+        + "but the target. A section says how to prepare a column. What it leaves open follows from a secure sum over "
+        + "all hospitals, or with noise from the dictionary. The name \"*\" stands for all columns without a section "
+        + "of their own.";
+
+    public const string Target = "The column that a model learns to predict, or that divides a description: target = "
+        + "outcome. A section can say more. cox needs a section with time and event. A program of the hospitals needs "
+        + "no target, and can have a list of labels: target = [tumour, oedema].";
+
+    public const string Data = """
+        # The file that declares the columns, or the section itself. See docs/data.md.
+        # A simulation without one drafts it.
+        # dictionary = stroke.dictionary.conf
+
+        # data {
+        #   # A simulation's patients: one query in DuckDB's SQL. It reads CSV, Parquet and JSON files, also
+        #   # compressed or several at once. Files are looked for in --data, then in the folder of this file. In three
+        #   # quotes, the query may have several lines. query-file names a file with the query instead.
+        #   # docs/data.md has examples.
+        #   #   hospital   whose patient the row is. Required. NULL: the patient only tests models.
+        #   #   patient    rows with the same value are one person. Left out: each row is one.
+        #   #   held_out   true: the patient only tests models. Left out: a fifth of each hospital, by a keyed hash.
+        #   query = "SELECT *, ward AS hospital FROM 'patients.csv'"
+        #   # The expected SHA-256 of files.
+        #   sha256 { "patients.csv" = "..." }
+        #   # For model.kind = external: the program that trains at each simulated hospital. The keys are those of
+        #   # node.hospital.trainers.
+        #   trainer { command = [python3, train.py] }
+        #   # Texts for the report: its title, what label 1 means, what a row is, where the data come from.
+        #   title = "Five hospitals learn to recognise breast tumours"
+        #   words { positive = tumour, plural = tumours, case = biopsies }
+        #   attribution = "..."
+        #   files-from = "..."
+        # }
+        """;
+
+    /// <summary>The text above the section of a record.</summary>
+    public static Dictionary<Type, string> Sections { get; } = new()
+    {
+        [typeof(PrivacyPlan)] = "Differential privacy. If all records of one patient are added or removed, the "
+            + "probability of any published result changes at most by a factor e^epsilon, except with probability "
+            + "delta. A hospital's own policy decides whether the hospital takes part.",
+    };
+
+    /// <summary>The lines after the generated keys of a record.</summary>
+    public static Dictionary<Type, string> FurtherKeys { get; } = new()
+    {
+        [typeof(PrivacyPlan)] = """
+            # Values that the job uses only in one privacy mode. A profile is named after its mode and may have the
+            # sections training, cohort, secure-aggregation, privacy and evaluation. It replaces the job's own values.
+            # --set replaces both.
+            profiles { }
+            """,
+        [typeof(ModelSettings)] = """
+            # external only: the file with the weights that training starts from. It lies beside this file. The program
+            # writes it if it runs alone.
+            # start = start.safetensors
+            # external only: up to 64 numbers, booleans and short names. The script reads them as task.settings.
+            # settings { learning-rate = 0.005, epochs = 2, optimizer = adam }
+            """,
+        [typeof(FinishedModelSettings)] = """
+            # The model to test: the folder with the result of an earlier job. Give either this or prediction.
+            # from = "../out/stroke"
+            # For the model of a program: values that replace those of the job that trained it.
+            # settings { batch-size = 8 }
+            """,
+    };
+}
