@@ -363,12 +363,15 @@ public sealed class DataOfficerTests : IDisposable
     [Test]
     public void The_page_of_a_job_that_sets_nothing_lists_only_what_a_job_must_say()
     {
-        var text = $"job {{ name = job, analysis = survival, formula = \"Surv(x, y) ~ 1\", {SmallFederation.Dictionary} }}";
+        var text = $$"""
+            job { name = job, analysis = survival, formula = "Surv(x, y) ~ 1", times = [5]
+              {{SmallFederation.Dictionary}} }
+            """;
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.Of(text, "j", []), plan).Job] });
 
         var settings = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Settings);
 
-        Assert.That(settings.Select(setting => setting.Key), Is.EqualTo((string[])["analysis", "formula"]));
+        Assert.That(settings.Select(setting => setting.Key), Is.EqualTo((string[])["analysis", "formula", "times"]));
     }
 
     [Test]

@@ -2,13 +2,13 @@ using System.Text.Json;
 using Akka.Actor;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
 using FedActors.Hospital.Officer;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Storage;
@@ -73,8 +73,8 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         Assert.That(warnings, Has.One.Contain("will decline the planned job new").And.One.Contain("counts-above"));
         Assert.That(_officers["paris"].Glance("trial").Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
-        Assert.That(declined.Fault?.Number, Is.EqualTo(JobFaults.UnknownAnalysis), declined.Reason);
-        Assert.That(declined.Reason, Does.Contain("paris").And.Contain("counts-above"));
+        Assert.That(declined.Fault?.ExitCode, Is.EqualTo(ExitCode.Refused), declined.Reason);
+        Assert.That(declined.Reason, Does.Contain("paris: 'counts-above' is not a known analysis."));
         Assert.That(SmallFederation.Hospitals.SelectMany(one => _federation.LedgerOf(one).Grants), Is.Empty);
         Assert.That(served.Stage, Is.EqualTo(JobStage.Done), served.Reason);
     }

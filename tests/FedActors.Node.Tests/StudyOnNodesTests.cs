@@ -31,7 +31,7 @@ public sealed class StudyOnNodesTests : StudyFixture
         Assert.That(SmallFederation.Hospitals.Select(CountReleases), Is.All.Positive);
         Assert.That(Run(sam, "job export trial.table"), Is.EqualTo("4 FA-7093"));
         Assert.That(Run(sam, "rounds list --job trial.table"), Is.EqualTo("4 FA-7093"));
-        Assert.That(Run(sam, $"job submit {In("table.conf")} --study trial"), Is.EqualTo("2 FA-8101"));
+        Assert.That(Run(sam, $"job submit {In("table.conf")} --study trial"), Is.EqualTo("4 FA-8101"));
         Assert.That(Run(olga, "job export trial.table"), Is.EqualTo("2 FA-7206"));
         Assert.That(Run(olga, "job show trial.table"), Is.EqualTo("0"));
     }

@@ -35,8 +35,8 @@ public sealed class Attacker : IAsyncDisposable
               coordinated-shutdown.exit-clr = off
               actor {
                 provider = remote
-                serializers.wire = "FedActors.Actors.Transport.WireSerializer, FedActors.Actors"
-                serialization-bindings { "FedActors.Core.Identity.IWireMessage, FedActors.Core" = wire }
+                serializers.wire = "FedActors.Runtime.Transport.WireSerializer, FedActors.Runtime"
+                serialization-bindings { "FedActors.Protocol.Identity.IWireMessage, FedActors.Protocol" = wire }
               }
               remote {
                 retry-gate-closed-for = 100ms

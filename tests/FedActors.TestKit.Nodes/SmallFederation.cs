@@ -257,7 +257,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         CompiledJob job, ImmutableArray<KeyValuePair<HospitalId, ITrainer>> trainers)
     {
         var hospitals = trainers.ToDictionary(pair => pair.Key, IHospitalData (pair) => new TrainerData(pair.Value));
-        return (await InProcessFederation.AnalyseAsync(job, hospitals)).Result.WeightsSha256!;
+        var setup = new FederationSetup { Analyses = Plans.OnlyTraining };
+        return $"{(await InProcessFederation.AnalyseAsync(job, hospitals, setup)).Weights.Hash}";
     }
 
     // The same patients in the same order as at the hospital's node.

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
@@ -20,8 +21,8 @@ public static class Training
     public static JobTrainer.Train TaskFor(RoundProtocol.RoundOffered offer, GlobalModel model)
     {
         var run = AnalysisRun.Open(offer.Job, Plans.OnlyTraining);
-        var state = run.Start(GlobalModel.None) with { Weights = model, Sums = offer.Id.Round - 1 };
-        return new(offer, run.PlanRound(state, offer.Cohort), default);
+        var first = run.PlanRound(run.Start(GlobalModel.None) with { Weights = model }, offer.Cohort);
+        return new(offer, first with { Step = new TrainingStep((TrainingJob)run.Model!, offer.Id.Round, model) }, default);
     }
 
     public static ITrainer FindTrainer(this HospitalSite site) => ((TrainerData)site.Data).Trainer;

@@ -366,6 +366,7 @@ internal sealed class Participation : IDisposable
         {
             WithoutNoise = site.Security.Policy.WithoutNoise,
             Updates = site.Updates,
+            IsUnmasked = site.Unmasked is not null,
             Masked = _hospital.Ledger.LastOf(offer.Job.Hash),
         };
         if (site.Privacy?.PolicyFault is not null)

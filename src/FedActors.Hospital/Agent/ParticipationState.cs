@@ -40,6 +40,10 @@ public readonly record struct HospitalFacts(
     /// <summary>For a hospital without a policy: which sums without noise it takes part in.</summary>
     public WithoutNoise WithoutNoise { get; init; } = WithoutNoise.AnyHospitals;
 
+    /// <summary>Whether a simulation adds the hospital's vector without masks. Such a sum needs no third hospital.
+    /// </summary>
+    public bool IsUnmasked { get; init; }
+
     /// <summary>Why the hospital's studies do not allow the offer; null if they do.</summary>
     public StudyProtocol.Answer? Unapproved { get; init; }
 
@@ -117,6 +121,8 @@ public readonly record struct ParticipationState
 
         var invited = round.Cohort.Length;
         var least = round.Quorum.CountLeast(invited);
+        if (!facts.IsUnmasked)
+            least = Math.Max(least, Thresholds.LeastHospitals);
         if (invited < least)
             return Refuse(SumFaults.SecaggWeakParameters,
                 $"{invited} hospitals are invited, and a secure sum of this job needs {least}.");

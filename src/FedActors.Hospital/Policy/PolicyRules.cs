@@ -105,10 +105,11 @@ public static class PolicyRules
     private static PrivacyRefusal? FindRefusal(IEnumerable<RuleVerdict> verdicts) =>
         verdicts.Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
 
-    // Sums can decide a model's inputs and its patients. So the model of the step is checked again.
+    // Sums can decide a model's inputs and its patients. So the model of the step is checked again. A step without a
+    // model needs the algorithm sum.
     private static IEnumerable<RuleVerdict> CheckLimits(UpdateLimits limits, RoundTask round)
     {
-        var decided = round.Step.Model is { } model ? limits.Training.Check(model) : [];
+        var decided = limits.Training.Check(round.Step.Model);
         return [CheckSize(limits, round.Run.Limits), .. Check(limits, round.Run), .. decided];
     }
 

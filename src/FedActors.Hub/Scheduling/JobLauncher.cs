@@ -417,7 +417,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return;
         if (Hospitals.FindObstacle() is { } obstacle)
             Wait(obstacle.Reason);
-        else if (Run.Model is { NeedsNominalPatients: true })
+        else if (Run.Model is { NeedsNominalPatients: true } && Job.NominalPatients == 0)
             FixNominalPatients();
         else
             Load();

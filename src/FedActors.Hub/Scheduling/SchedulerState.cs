@@ -150,12 +150,14 @@ public sealed record SchedulerState
     /// approved this key. So a hospital that is silent, or that has left, keeps the earlier results closed.</summary>
     /// <param name="answers">What each hospital of the study says about it; null if it has not answered.</param>
     public ImmutableArray<SchedulerEvent> DecideReader(
-        Digest study, Digest key, IReadOnlyCollection<StudyProtocol.Answer?> answers, DateTimeOffset now)
+        Digest study, Digest key, IEnumerable<StudyProtocol.Answer?> answers, DateTimeOffset now)
     {
+        // This comes first because it is quick. Each answer of each hospital leads here.
+        if (!Jobs.Exists(job => IsClosed(job, study, key)))
+            return [];
         if (!answers.Any(HasApproved) || !answers.All(answer => HasApproved(answer) || HasNeverApproved(answer)))
             return [];
-        var isNews = Jobs.Exists(job => IsClosed(job, study, key));
-        return isNews ? [new SchedulerEvent.ReaderApproved(now, study, key)] : [];
+        return [new SchedulerEvent.ReaderApproved(now, study, key)];
 
         bool HasApproved(StudyProtocol.Answer? answer) => answer?.Readers.Contains(key) == true;
 

@@ -139,7 +139,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private void ApproveReaders(SignedStudy study)
     {
         var answers = study.Plan.Hospitals
-            .Select(hospital => FindPartner(hospital).Answers.GetValueOrDefault(study.Hash)).ToList();
+            .Select(hospital => FindPartner(hospital).Answers.GetValueOrDefault(study.Hash));
         foreach (var person in MemberKey.ListPeople(study.Plan, scheduler.Hub.Identity.Roster))
             scheduler.Record(scheduler.State.DecideReader(study.Hash, person.Key, answers, scheduler.Now));
     }

@@ -213,7 +213,7 @@ public static class RuntimeFaults
     /// <remedy>The office runs <c>fedactors office admit</c> without a request, and the hub's operator runs
     /// <c>fedactors members push</c>. Hospitals then continue by themselves. If the hub withholds the file, get it from
     /// the office and run <c>fedactors members import</c>.</remedy>
-    public static readonly FaultNumber MembersFileExpired = new(7200, ExitCode.BadInput);
+    public static readonly FaultNumber MembersFileExpired = new(7200, ExitCode.Refused);
 
     /// <summary>The members file expires within 30 days. This is a warning. A running node repeats it every day, and a
     /// person sees it with each command.</summary>

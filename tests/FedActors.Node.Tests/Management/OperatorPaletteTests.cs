@@ -272,7 +272,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(await Refusal(() => One(hub, "rounds list")), Is.EqualTo(JobFaults.UnknownJob));
         await Submit(hub, file);
         Assert.That(await Refusal(() => One(hub, "rounds explain", "7")), Is.EqualTo(HubFaults.RoundUnknown));
-        File.AppendAllText(file, "# changed\n");
+        _federation.WriteJob(keys: "seed = 2");
         Assert.That(() => Submit(hub, file), Throws.TypeOf<FaultException>()
             .With.Property(nameof(FaultException.ExitCode)).EqualTo(ExitCode.BadInput)
             .And.Message.StartsWith(HubFaults.JobNameTaken.Code()));
