@@ -1,5 +1,4 @@
 using System.CommandLine;
-using FedActors.Cli.Consoles;
 using FedActors.Client.JobFiles;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;

@@ -2,10 +2,11 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using FedActors.CommandLine;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Core.Results;
+using FedActors.Images.Faults;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using static FedActors.Images.Reading.ImageFacts;
 
 namespace FedActors.Images;

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Images.Faults;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;

@@ -1,7 +1,8 @@
 using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Images;
 

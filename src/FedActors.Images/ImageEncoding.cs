@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Identity;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Identity;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.IO.Compression;
-using FedActors.Core.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Images;
 

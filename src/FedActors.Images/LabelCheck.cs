@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using DuckDB.NET.Data;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
+using FedActors.Data.Faults;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Images;
 

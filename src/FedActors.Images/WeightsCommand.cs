@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using FedActors.Analyses.Export;
 using FedActors.CommandLine;
-using FedActors.Core.Evaluation;
-using FedActors.Core.Faults;
-using FedActors.Core.Jobs;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Images;
 

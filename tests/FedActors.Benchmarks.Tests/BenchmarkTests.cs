@@ -4,6 +4,7 @@ using FedActors.CommandLine;
 
 namespace FedActors.Benchmarks.Tests;
 
+[Category("Slow")]
 public sealed class BenchmarkTests
 {
     [TestCase("noisyRatio", "training --model logistic-regression --dp")]

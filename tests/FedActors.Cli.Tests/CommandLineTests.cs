@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
@@ -153,7 +154,7 @@ public sealed class CommandLineTests
         await Run("simulate", Job, "--json");
 
         var document = JsonNode.Parse(_output.ToString())!.AsObject();
-        var summary = JsonSerializer.SerializeToNode(MadeUpRun.Summary, ResultJson.Compact)!.AsObject();
+        var summary = JsonSerializer.SerializeToNode(MadeUpRun.Summary, MetricsJson.Compact)!.AsObject();
         Assert.That(document.Select(pair => pair.Key), Is.EqualTo(
             summary.Select(pair => pair.Key).Concat(["out", "alreadyFinished", "resumedAfterRound", "warning"])));
         foreach (var (key, value) in summary)
@@ -166,13 +167,13 @@ public sealed class CommandLineTests
     {
         await Run(
             "simulate", Job, "--data", "d", "--out", "o", "--rounds", "7", "--seed", "-3", "--fresh",
-            "--set", "job.target=d6", "--set", "job.name= a=b ");
+            "--set", "job.target=d6", "--set", "job.name= \"a=b\" ");
 
         Assert.That(_asked, Is.Not.Null);
         Assert.That((_asked!.JobFile, _asked.DataDirectory, _asked.OutDirectory, _asked.Fresh),
             Is.EqualTo((Job, "d", "o", true)));
         Assert.That(_asked.Overrides.Select(pair => $"{pair.Key}={pair.Value}"), Is.EqualTo(
-            (string[])["job.target=d6", "job.name=a=b", "job.seed=-3", "job.training.rounds=7"]));
+            (string[])["job.target=d6", "job.name=\"a=b\"", "job.seed=-3", "job.training.rounds=7"]));
     }
 
     [Test]
@@ -189,7 +190,7 @@ public sealed class CommandLineTests
     {
         var exit = await Run(["simulate", Job], (_, _) => throw TwoFaults());
 
-        Assert.That(exit, Is.EqualTo(2));
+        Assert.That(exit, Is.EqualTo(4), "the first fault decides");
         Assert.That(Lines(_progress), Is.EqualTo((string[])
         [
             "FA-1005  0 is out of range.",
@@ -206,12 +207,12 @@ public sealed class CommandLineTests
     {
         var exit = await Run(["simulate", Job, "--json"], (_, _) => throw TwoFaults());
 
-        Assert.That(exit, Is.EqualTo(2));
+        Assert.That(exit, Is.EqualTo(4), "the first fault decides");
         var expected = JsonNode.Parse("""
             { "error": { "faults": [
                 { "code": "FA-1005", "what": "0 is out of range.", "where": "job.conf: job.training.rounds", "fix": "Write a whole number from 1 to 10." },
                 { "code": "FA-4001", "what": "Only 2 hospitals are left.", "where": "", "fix": "Lower job.cohort.minimum." } ],
-              "exitCode": 2 } }
+              "exitCode": 4 } }
             """);
         Assert.That(JsonNode.DeepEquals(JsonNode.Parse(_output.ToString()), expected), Is.True, _output.ToString());
     }

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 namespace FedActors.Cli.Tests;
 
 /// <summary>The commands that take a researcher from her own files to predictions for new patients.</summary>
+[Category("Slow")]
 public sealed class DataCommandsTests
 {
     private string _folder = "";
@@ -177,7 +178,8 @@ public sealed class DataCommandsTests
         Assert.That(Run(["data", "describe", .. files]), Does.Contain("60 rows, 2 columns"));
         Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"), Does.Contain("60 rows, 2 columns"));
         Run("simulate", In("job.conf"), "--set", "job.analysis=describe", "--out", In("out"));
-        Assert.That(File.ReadAllText(In("job.conf")), Does.Contain("true) AS hospital").And.Not.Contain("cohort.minimum"));
+        Assert.That(File.ReadAllText(In("job.conf")),
+            Does.Contain("true) AS hospital").And.Not.Contain("cohort.minimum"));
     }
 
     [Test]

@@ -4,6 +4,7 @@ using FedActors.Analyses.Describe;
 
 namespace FedActors.Cli.Tests;
 
+[Category("Slow")]
 public sealed class DescribeTests
 {
     private const string Job = "samples/breast-tumour/job.conf";

@@ -7,6 +7,7 @@ using FedActors.Simulation.Patients;
 namespace FedActors.Cli.Tests;
 
 /// <summary><c>data describe --write</c>, <c>data mock</c> and <c>data check</c>.</summary>
+[Category("Slow")]
 public sealed class JobDraftTests
 {
     private const string Usual = "'h' || range % 3 AS site, 18 + range % 79 AS age";

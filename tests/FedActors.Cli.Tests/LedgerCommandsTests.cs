@@ -45,7 +45,7 @@ public sealed class LedgerCommandsTests
         Assert.That((double)document["cap"]!["epsilon"]!, Is.EqualTo(4));
 
         Assert.That(await Run("privacy", "create", "--ledger", Ledger, "--policy", Policy),
-            Is.EqualTo((int)ExitCode.BadInput));
+            Is.EqualTo((int)ExitCode.Refused));
         Assert.That(_progress.ToString(), Does.Contain("FA-6022"));
     }
 
@@ -100,7 +100,7 @@ public sealed class LedgerCommandsTests
         Assert.That(await Run("privacy", "create", "--ledger", Ledger, "--policy", Policy), Is.Zero);
         var made = await File.ReadAllTextAsync(key);
         Assert.That(made.Trim(), Does.Match("^[0-9a-f]{64}$"));
-        Assert.That(await Run("privacy", "holdout-key", "--file", key), Is.EqualTo((int)ExitCode.BadInput));
+        Assert.That(await Run("privacy", "holdout-key", "--file", key), Is.EqualTo((int)ExitCode.Failed));
         Assert.That(await File.ReadAllTextAsync(key), Is.EqualTo(made), "an existing key is kept");
 
         File.Delete(key);
@@ -113,20 +113,20 @@ public sealed class LedgerCommandsTests
     /// Exit code 2 means that use of the ledger is refused. Exit code 4 means that the file is bad input. Commands that
     /// only read ignore a lock. Reconciling accepts a ledger that a witness has shown to be behind.
     /// </summary>
-    [TestCase("status", "missing", ExitCode.BadInput, "FA-6026")]
-    [TestCase("status", "damaged", ExitCode.BadInput, "FA-6024  The ledger is damaged at record 3")]
+    [TestCase("status", "missing", ExitCode.Refused, "FA-6026")]
+    [TestCase("status", "damaged", ExitCode.Refused, "FA-6024  The ledger is damaged at record 3")]
     [TestCase("status", "behind", ExitCode.Refused, "FA-6025")]
     [TestCase("status", "locked", ExitCode.Done, "")]
     [TestCase("policy", "missing", ExitCode.Refused, "FA-6026")]
     [TestCase("policy", "damaged", ExitCode.Refused, "FA-6024")]
     [TestCase("policy", "behind", ExitCode.Refused, "FA-6025")]
     [TestCase("policy", "locked", ExitCode.Done, "")]
-    [TestCase("reconcile", "missing", ExitCode.BadInput, "FA-6026")]
+    [TestCase("reconcile", "missing", ExitCode.Refused, "FA-6026")]
     [TestCase("reconcile", "damaged", ExitCode.Done, "")]
     [TestCase("reconcile", "behind", ExitCode.Done, "")]
     [TestCase("reconcile", "locked", ExitCode.Refused, "FA-6023")]
     [TestCase("reconcile", "damaged and locked", ExitCode.Refused, "FA-6023")]
-    [TestCase("create", "damaged", ExitCode.BadInput, "FA-6022")]
+    [TestCase("create", "damaged", ExitCode.Refused, "FA-6022")]
     [TestCase("create", "locked", ExitCode.Refused, "FA-6023")]
     public async Task A_ledger_that_cannot_be_used_is_refused_with_its_number_and_is_left_as_it_was(
         string command, string state, ExitCode expected, string number)
@@ -154,7 +154,7 @@ public sealed class LedgerCommandsTests
     {
         Charged(2);
         File.WriteAllBytes(Ledger, File.ReadAllBytes(Ledger)[..^5]);
-        Assert.That(await Reconcile(), Is.EqualTo((int)ExitCode.BadInput));
+        Assert.That(await Reconcile(), Is.EqualTo((int)ExitCode.Refused));
         Assert.That(_progress.ToString(), Does.Contain("FA-6024").And.Contain("--witness"));
 
         Assert.That(await Reconcile("--epsilon", "0.5", "--delta", "1e-6"), Is.Zero);
@@ -170,7 +170,7 @@ public sealed class LedgerCommandsTests
         var (newest, bytes) = (LedgerReading.Of(Ledger).Ledger!.Head, File.ReadAllBytes(Ledger));
         bytes[bytes.Length / 3] ^= 1;
         File.WriteAllBytes(Ledger, bytes);
-        Assert.That(await Reconcile("--witness", $"2:{newest.Hash}:0:0"), Is.EqualTo((int)ExitCode.BadInput));
+        Assert.That(await Reconcile("--witness", $"2:{newest.Hash}:0:0"), Is.EqualTo((int)ExitCode.Refused));
         Assert.That(_progress.ToString(), Does.Contain("reaches record 3"));
 
         var head = string.Create(CultureInfo.InvariantCulture, $"3:{newest.Hash}:{newest.Spent.Epsilon:R}:{newest.Spent.Delta:R}");

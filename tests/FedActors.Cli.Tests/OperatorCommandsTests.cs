@@ -13,10 +13,10 @@ namespace FedActors.Cli.Tests;
 /// <summary>
 /// Runs the office, a hub and operator commands as processes, from the first certificate to a finished job.
 /// </summary>
+[Category("Slow")]
 public sealed class OperatorCommandsTests
 {
     [Test]
-    [Category("Slow")]
     public void An_operator_founds_a_federation_checks_and_starts_its_hub_and_steers_it()
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-").FullName;

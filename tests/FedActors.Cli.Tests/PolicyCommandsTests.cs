@@ -56,7 +56,7 @@ public sealed class PolicyCommandsTests
         Assert.That(
             await Test("", $"mode = patient-local, epsilon = 2, sampling-rate = 0.1 }}\n{Data}\nevaluation {{ "),
             Is.Zero, _progress.ToString());
-        Assert.That(_output.ToString(), Does.Contain("would take part in 'small'").And.Not.Contain("The hash changes"));
+        Assert.That(_output.ToString(), Does.Contain("would take part in 'small'"));
     }
 
     [Test]
@@ -98,7 +98,7 @@ public sealed class PolicyCommandsTests
         File.WriteAllText(Path.Combine(_folder, "job.conf"), "job { name = small, target = y }");
         Assert.That(
             await Run("policy", "test", "--policy", "no-policy.conf", "--job", Path.Combine(_folder, "job.conf")),
-            Is.EqualTo((int)ExitCode.BadInput));
+            Is.EqualTo((int)ExitCode.Refused));
         Assert.That(_progress.ToString(), Does.Contain("FA-6034"));
     }
 

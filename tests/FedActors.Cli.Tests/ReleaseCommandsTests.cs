@@ -64,7 +64,7 @@ public sealed class ReleaseCommandsTests : IDisposable
         Assert.That(rows, Has.Count.EqualTo(23).And.All.Length.EqualTo(rows[0].Length));
         Assert.That(rows[1][2..^1], Is.EqualTo((string[])
         [
-            "vector", "ada", "heparin", "fit", "1", "1", "ab12", "age, sex", "train", "secure", "patient-local", "8",
+            "vector", "ada", "heparin", "fit", "1", "1", "ab12", "age, sex", "train", "patient-local", "8",
             "milan, paris", "1.25", "", "",
         ]));
         Assert.That(rows[^1], Does.Contain("'@officer").And.Contain("'=HYPERLINK(\"x\");'+A1"));

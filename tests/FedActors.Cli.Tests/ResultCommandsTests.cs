@@ -229,7 +229,8 @@ public sealed class ResultCommandsTests
         var proposed = MadeUpStudy.Plan(Hospitals) with { People = [LocalFederation.Researcher] };
         var study = SignedStudy.Sign(
             office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
-        var job = SignedJob.Sign(study.Hash, MadeUpStudy.Job, LocalFederation.Researcher, researcher.SiteKey);
+        var compiled = plan.Job.Compile().Within(proposed.Name);
+        var job = SignedJob.Sign(study.Hash, compiled, LocalFederation.Researcher, researcher.SiteKey);
         var claim = new ResultClaim(study, job, Digest.Of(result.ToBytes()), weights.Hash);
         var answers = Hospitals.Select((hospital, index) => index < verdicts.Length
             ? Sign(office, claim, hospital, verdicts[index])
@@ -251,7 +252,7 @@ public sealed class ResultCommandsTests
 
     private static TrainingJob PlanModel()
     {
-        var plan = Plans.Small(1).Bind();
+        var plan = Plans.Small(1, name: "fit").Bind();
         var inputs = plan.Model.Features.Select(column =>
             new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
         return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));

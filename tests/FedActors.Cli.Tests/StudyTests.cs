@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 namespace FedActors.Cli.Tests;
 
 /// <summary>A researcher runs one job several times: over parts, seeds and settings, or from an earlier result.</summary>
+[Category("Slow")]
 public sealed class StudyTests
 {
     private const int Patients = 240;
@@ -145,9 +146,18 @@ public sealed class StudyTests
     [Test]
     public void Epsilon_says_that_it_does_not_cover_the_model_that_the_job_started_from()
     {
+        string[] scaled = ["--set", "job.inputs={ age { centre = 20, scale = 12 } }"];
+        Simulate(scaled);
+        var (_, output, error) = Further([.. scaled, "--set", "job.privacy={ mode = patient-local, epsilon = 1 }"]);
+        Assert.That(output, Does.Contain("Epsilon does not cover the model of 'out'"), error);
+    }
+
+    [Test]
+    public void A_job_with_noise_does_not_start_from_a_model_whose_scales_follow_from_the_patients()
+    {
         Simulate();
-        Assert.That(Further("--set", "job.privacy={ mode = patient-local, epsilon = 1 }").Output,
-            Does.Contain("Epsilon does not cover the model of 'out'"));
+        Assert.That(Further("--set", "job.privacy={ mode = patient-local, epsilon = 1 }").Error,
+            Does.Contain("FA-4008").And.Contain("another scaling"));
     }
 
     [Test]

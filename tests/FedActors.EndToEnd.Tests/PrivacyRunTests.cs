@@ -6,6 +6,7 @@ namespace FedActors.EndToEnd.Tests;
 /// <summary>Jobs under differential privacy from the command line.</summary>
 [Parallelizable(ParallelScope.All)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class PrivacyRunTests
 {
     private const string Job = "samples/breast-tumour/job.conf";

@@ -7,6 +7,7 @@ namespace FedActors.EndToEnd.Tests;
 /// <summary>Runs the README's main job normally, and with kills, a full disk and bad input.</summary>
 [Parallelizable(ParallelScope.All)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class SimulateTests
 {
     private const string Job = "samples/breast-tumour/job.conf";
@@ -71,11 +72,12 @@ public sealed class SimulateTests
     [TestCase(33, "Masks for 33 hospitals")]
     public void A_simulation_that_leaves_out_masks_says_so_everywhere(int hospitals, string note)
     {
+        const string Columns = "range % 47 AS age, range % 5 = 0 AS sick";
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
             job {
               name = wards, target = sick, training { algorithm = fedavg, rounds = 2 }
-              data.query = "SELECT 'h' || range % {{hospitals}} AS hospital, range % 47 AS age, range % 5 = 0 AS sick FROM range(2000)"
+              data.query = "SELECT 'h' || range % {{hospitals}} AS hospital, {{Columns}} FROM range(2000)"
             }
             """);
 

@@ -1,8 +1,8 @@
 using System.IO.Compression;
 using DuckDB.NET.Data;
 using FedActors.CommandLine;
-using FedActors.Core.Identity;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Identity;
 using Sdcb.SimdCodecs;
 using Sdcb.SimdCodecs.Abstractions;
 

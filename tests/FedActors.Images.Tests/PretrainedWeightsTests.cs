@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using FedActors.Core.Jobs;
+using FedActors.Analyses.Export;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images.Tests;

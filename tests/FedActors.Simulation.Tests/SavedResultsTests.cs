@@ -6,6 +6,7 @@ using static FedActors.Simulation.Tests.MadeUpWards;
 namespace FedActors.Simulation.Tests;
 
 /// <summary>Runs whose training or comparison goes wrong.</summary>
+[Category("Slow")]
 public sealed class SavedResultsTests
 {
     private const string Hospitals =

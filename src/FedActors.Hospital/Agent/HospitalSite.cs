@@ -118,7 +118,8 @@ public sealed record SitePrivacy(
     {
         if (Ledger is null)
             return null;
-        return new RoundPrivacy(Ledger, Policy.Lifetime, new NoiseSource(Random, Policy.NominalPatients), Clock, ownKey);
+        var noise = new NoiseSource(Random, Policy.NominalPatients);
+        return new RoundPrivacy(Ledger, Policy.Lifetime, noise, Clock, ownKey);
     }
 }
 

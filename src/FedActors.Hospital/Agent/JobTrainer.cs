@@ -39,8 +39,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     public abstract record Result(RoundProtocol.RoundOffered Offer);
 
     /// <summary>
-    /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the only answer. So a
-    /// problem with their values shows only in the masked sum.
+    /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the only answer. So
+    /// a problem with their values shows only in the masked sum.
     /// </summary>
     public sealed record Trained(RoundProtocol.RoundOffered Offer, byte[] Update) : Result(Offer);
 

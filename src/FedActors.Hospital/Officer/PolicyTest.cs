@@ -28,6 +28,8 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     public List<RuleVerdict> Judge(DateTimeOffset now)
     {
         var verdicts = PolicyRules.Check(policy, job, Invited).Select(ApplyKnowledge).ToList();
+        if (CheckCounts() is { Refusal: not null } counts)
+            verdicts.Add(counts);
         if (PolicyRules.CheckWeight(policy, FindWeightCap()) is { Refusal: not null } weight)
             verdicts.Add(weight);
         if (policy.Updates is { } limits && job.Limits.IsExact)
@@ -44,6 +46,15 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
         if (job.Job.Patients == 0 && verdict.Rule == RuleOfCountedPatients)
             return verdict with { Asked = "no number of patients (job.patients)", Refusal = null };
         return verdict;
+    }
+
+    // A training without noise begins with a sum of counts. That step has no model, so it needs the algorithm sum.
+    private RuleVerdict? CheckCounts()
+    {
+        if (job.Job.HasNoise || job.Model is not { Rounds: > 0 } || policy.Updates is not { } limits)
+            return null;
+        var verdict = limits.Training.Check(model: null).Single();
+        return verdict with { Asked = $"{verdict.Asked}, in the job's sums of counts" };
     }
 
     private int? FindWeightCap()

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Images.Faults;
 
 /// <summary>The faults that Images finds.</summary>

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Images.Reading;
 
 /// <summary>What a reader found in an image file.</summary>

@@ -10,6 +10,7 @@ using FedActors.Client.Results;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Data;
 using FedActors.Data.Programs;
@@ -45,11 +46,11 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var start = file.Start;
+        TrainedModel? earlier = null;
         if (training is not null && job.Terms.StartFrom is { } name)
         {
-            var earlier = ReadEarlier(name, job, training.Model, table);
+            earlier = ReadEarlier(name, job, training.Model, table);
             start = Convert(earlier.Weights, training.Model.Numbers);
-            job = job with { Start = new JobStart(start.Hash, ModelJson.Describe(earlier.Model).ToJsonString(), 0) };
         }
         var columns = new SimulatedColumns(file, job, table, source);
         table = columns.Table;
@@ -62,6 +63,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             CheckHoldout(table, share);
         var dictionary = columns.Choose(dataset, trains: training is not null && program is null, _notes);
         var run = file.Check(job with { Settings = job.Settings with { Dictionary = dictionary.Entries } });
+        if (earlier is not null)
+            run = StartFrom(earlier.Model, start!, run);
         if (run.Limits.HeldOut != share)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
 
@@ -171,6 +174,18 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             throw RefuseStart($"The seed decides who is held out, and the earlier job had another one. {Tested}",
                 $"Set job.seed to {seed}.");
         return earlier;
+    }
+
+    // Completes the job as a hub does. A job that leaves the scales of its inputs open gets those of the earlier model.
+    private AnalysisRun StartFrom(ModelPlan earlier, GlobalModel weights, AnalysisRun run)
+    {
+        var model = TrainKind.Bind(run.Job).Model;
+        if (model.IsDecided && !model.IsProgram && !model.Preparation.IsSameAs(earlier.Preparation))
+            throw RefuseStart("The model to start from has other inputs, or another scaling of them.",
+                "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "
+                    + "what a job leaves open.");
+        var inherited = model.IsDecided ? "" : ModelJson.Describe(earlier).ToJsonString();
+        return file.Check(run.Job with { Start = new JobStart(weights.Hash, inherited, NominalPatients: 0) });
     }
 
     private FaultException RefuseStart(string what, string fix) =>

@@ -1,6 +1,7 @@
-using System.Security.Cryptography;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using System.Text;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
@@ -69,7 +70,7 @@ internal sealed class RunIdentity
             hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
         }
         // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
-        hash.AppendData(Encoding.UTF8.GetBytes(job.Plan.Description));
+        hash.AppendData(Encoding.UTF8.GetBytes(ModelJson.Describe(job.Plan.Model).ToJsonString()));
         return new Digest(hash.GetHashAndReset());
     }
 

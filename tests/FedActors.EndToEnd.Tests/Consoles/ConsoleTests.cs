@@ -4,6 +4,7 @@ namespace FedActors.EndToEnd.Tests.Consoles;
 
 /// <summary>Both consoles on running nodes.</summary>
 [NonParallelizable]
+[Category("Slow")]
 public sealed class ConsoleTests : StudyFixture
 {
     private const string Hostile = "<script>alert(1)</script><img src=//evil.example/x onerror=alert(2)>";

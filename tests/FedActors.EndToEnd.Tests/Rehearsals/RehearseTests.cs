@@ -16,6 +16,7 @@ namespace FedActors.EndToEnd.Tests.Rehearsals;
 /// <summary><c>fedactors rehearse</c> with real node processes.</summary>
 [Platform(Include = "Linux")]
 [Parallelizable(ParallelScope.Self)]
+[Category("Slow")]
 public sealed class RehearseTests
 {
     private const string Endless = "training.rounds = 100000";
@@ -37,7 +38,6 @@ public sealed class RehearseTests
             Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "berlin", file)), Is.Not.Empty);
     }
 
-    [Category("Slow")]
     [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
     [TestCase("training { algorithm = newton, rounds = 20, l2 = 0 }, evaluation.held-out = 0")]
     [TestCase("model.kind = mlp, training.batch-size = 8")]
@@ -91,7 +91,6 @@ public sealed class RehearseTests
     }
 
     [Test]
-    [Category("Slow")]
     public void Hospitals_refuse_an_epsilon_that_a_simulation_refuses()
     {
         using var job = new MadeUpJob($"{Noise}, privacy.epsilon = 9");
@@ -191,7 +190,6 @@ public sealed class RehearseTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task An_exact_fit_gives_the_simulated_result_although_a_node_is_killed(
         [Values("hub", "milan")] string node)
     {
@@ -222,7 +220,6 @@ public sealed class RehearseTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task The_nodes_stop_when_the_command_is_killed()
     {
         using var job = new MadeUpJob(Endless);
@@ -236,7 +233,6 @@ public sealed class RehearseTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task Kept_nodes_answer_an_operator_until_the_command_is_stopped()
     {
         using var job = new MadeUpJob();

@@ -7,7 +7,7 @@ using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.CommandLine.CommandOptions;
 
-namespace FedActors.Cli.Consoles;
+namespace FedActors.Cli;
 
 /// <summary><c>fedactors demo</c>: a rehearsal of the biopsies that leaves one approval to the visitor.</summary>
 internal static class DemoCommand

@@ -8,7 +8,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;
 using static FedActors.CommandLine.CommandOptions;
 
-namespace FedActors.Cli.Consoles;
+namespace FedActors.Cli;
 
 /// <summary><c>fedactors console</c>.</summary>
 internal static class ConsoleCommand
