@@ -1,7 +1,7 @@
 using System.CommandLine;
 using FedActors.Data;
-using FedActors.Node.Hosting;
 using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Logs;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,5 @@
-using FedActors.Analyses.Training;
 using Akka.Actor;
+using FedActors.Analyses.Training;
 using FedActors.Hub.Scheduling;
 
 namespace FedActors.Node.Tests;
@@ -27,7 +27,8 @@ public sealed class BestModelTests
         hub = await federation.StartHub("");
         await StartHospitalsAsync(federation);
 
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromMinutes(2));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromMinutes(2));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
         Assert.That(result.KeptRound, Is.LessThan(3));

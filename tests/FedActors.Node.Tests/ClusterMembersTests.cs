@@ -3,11 +3,11 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Data;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
 using FedActors.Node.Monitoring;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -182,7 +182,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         {
             do
             {
-                foreach (var path in (string[])["/user/hub", "/user/turn", "/user/hospitals", round, "/user", "/system"])
+                foreach (var path in (string[])["/user/hub", "/user/turn", "/user/hospitals", round, "/user",
+                    "/system"])
                     foreach (var message in (object[])
                     [
                         PoisonPill.Instance, Kill.Instance, new Identify(1), "text", new byte[] { 1 },

@@ -55,7 +55,8 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
         public JobResult Finish(State state, JobResult result)
         {
             var (low, high) = state.Find<Counts>()!;
-            return result.Add(new ResultTable("counts", ["x", "patients"], [new(["low"], [low]), new(["high"], [high])]));
+            return result.Add(
+                new ResultTable("counts", ["x", "patients"], [new(["low"], [low]), new(["high"], [high])]));
         }
     }
 

@@ -178,7 +178,8 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(patients);
         Receive("second");
 
-        Assert.That(FindRefusal(() => Officer.Approve("second")), isFew ? Is.EqualTo(HospitalFaults.SnapshotsDiffer) : Is.Null);
+        Assert.That(FindRefusal(() => Officer.Approve("second")),
+            isFew ? Is.EqualTo(HospitalFaults.SnapshotsDiffer) : Is.Null);
         Assert.That(Officer.Approve("second", acceptsDifference: true).Study.Approval!.Warnings,
             isFew ? Is.Not.Empty : Is.Empty);
     }
@@ -258,7 +259,8 @@ public sealed class DataOfficerTests : IDisposable
         if (hubDiffers)
             HearHub(Now.AddDays(-40));
 
-        Assert.That(FindRefusal(() => Officer.Close("trial", DataOfficer.ReadDate(today)))?.Code(), Is.EqualTo(refusal));
+        Assert.That(FindRefusal(() => Officer.Close("trial", DataOfficer.ReadDate(today)))?.Code(),
+            Is.EqualTo(refusal));
         Assert.That(Snapshots, Has.Length.EqualTo(refusal is null ? 0 : 1));
     }
 

@@ -10,11 +10,11 @@ using FedActors.Client.Results;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Commands;
 using FedActors.Simulation.Federation;
@@ -31,7 +31,8 @@ namespace FedActors.Node.Tests;
 public sealed class FederatedStatisticsTests : IAsyncDisposable
 {
     // A number, a number with gaps, and a category.
-    private const string Inputs = "x, if(nr < 4, NULL, nr) AS dose, if(nr % 2 = 0, 'f', 'm') AS sex, 30 * nr + 10 AS days";
+    private const string Inputs =
+        "x, if(nr < 4, NULL, nr) AS dose, if(nr % 2 = 0, 'f', 'm') AS sex, 30 * nr + 10 AS days";
 
     private const string Declared = "dictionary { x.maximum = 20, dose { type = number, unit = mg }, "
         + "sex { type = category, values = [f, m] }, days.type = number }";
@@ -60,7 +61,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var whole = await SimulateAsync(WriteJob($"{Open}, training.rounds = 5", "whole"));
-        Assert.That(_federation.ResultOf("further"), Is.EqualTo(whole.Result.WeightsSha256), "as if both jobs were one");
+        Assert.That(_federation.ResultOf("further"), Is.EqualTo(whole.Result.WeightsSha256),
+            "as if both jobs were one");
     }
 
     [TestCase("Round 3 is committed")]
@@ -187,7 +189,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Reason, Does.StartWith(code));
-        Assert.That((await hub.Operators!.JobAsync("small", default)).Job.Fault?.ExitCode, Is.EqualTo(ExitCode.Refused));
+        Assert.That((await hub.Operators!.JobAsync("small", default)).Job.Fault?.ExitCode,
+            Is.EqualTo(ExitCode.Refused));
     }
 
     [Test]
@@ -207,7 +210,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             var node = await _federation.StartAsync(file);
             // The job begins when the last hospital is there.
             if (said.Count == 1)
-                said.Add(LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
+                said.Add(
+                    LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
         }
 
         var ended = await EndOf(hub);
@@ -292,7 +296,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     private static Task<SchedulerProtocol.Ended> EndOf(NodeHost hub) =>
         hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private Task<SchedulerProtocol.Accepted> Submit(NodeHost hub, string job) => hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
+    private Task<SchedulerProtocol.Accepted> Submit(NodeHost hub, string job) =>
+        hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
         _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two

@@ -2,12 +2,12 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Analyses.Scoring;
 using FedActors.Core.Faults;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
+using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Faults;
@@ -46,7 +46,8 @@ public sealed class FederationTests : IAsyncDisposable
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromSeconds(60));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         var states = SmallFederation.Hospitals.Append("hub").Select(site => _federation.Office.PathOf(site, "state"));
@@ -85,7 +86,8 @@ public sealed class FederationTests : IAsyncDisposable
 
         await federation.StartHospital("rome", Rule);
 
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromSeconds(60));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(federation.ReadResult("small")!.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4));
     }
@@ -139,7 +141,8 @@ public sealed class FederationTests : IAsyncDisposable
         await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(submit, TimeSpan.FromSeconds(60));
 
         async Task<string> Jobs() => string.Concat(
-            (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(60))).Jobs);
+            (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(),
+                TimeSpan.FromSeconds(60))).Jobs);
         Assert.That(Jobs, Does.Contain("job study.small, which has not ended yet").After(60_000, 200));
     }
 
@@ -191,7 +194,8 @@ public sealed class FederationTests : IAsyncDisposable
         {
             await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
                 _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
-            var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
+            var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+                TimeSpan.FromSeconds(60));
             Assert.That(ended.Stage, Is.EqualTo(stage), ended.Reason);
             return ended.Reason;
         }
@@ -324,7 +328,8 @@ public sealed class FederationTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, NodeHost hub)
     {
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromSeconds(60));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(Path.GetFileNameWithoutExtension(job)),

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
 using NUnit.Framework.Interfaces;
 
 namespace FedActors.Node.Tests;
@@ -57,7 +57,8 @@ public sealed class HubClusterTests : IAsyncDisposable
             await leader.DisposeAsync();
             nodes.Remove(leader);
             var ended = await await Task.WhenAny(
-                nodes.Select(node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
+                nodes.Select(
+                    node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
 
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
             Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(job)));
@@ -65,7 +66,8 @@ public sealed class HubClusterTests : IAsyncDisposable
             Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
                 Is.EqualTo((long)Many + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
             foreach (var node in nodes)
-                Assert.That(await node.Health.CheckAsync(default), Is.Empty, "A node that could take over is ready too.");
+                Assert.That(await node.Health.CheckAsync(default), Is.Empty,
+                    "A node that could take over is ready too.");
         }
         finally
         {
@@ -132,7 +134,8 @@ public sealed class HubClusterTests : IAsyncDisposable
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
 
-        var ended = await hub.Nodes[0].Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
+        var ended = await hub.Nodes[0].Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
@@ -194,7 +197,8 @@ public sealed class HubClusterTests : IAsyncDisposable
     private static async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
     {
         var ended = await await Task.WhenAny(
-            hub.Nodes[1..].Select(node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
+            hub.Nodes[1..].Select(
+                node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
@@ -204,7 +208,8 @@ public sealed class HubClusterTests : IAsyncDisposable
     }
 
     /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>
-    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<NodeHost> Nodes) : IAsyncDisposable
+    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<NodeHost> Nodes)
+        : IAsyncDisposable
     {
         /// <summary>The first leader's epoch.</summary>
         public long Epoch { get; init; }

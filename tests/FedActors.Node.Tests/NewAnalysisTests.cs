@@ -81,7 +81,8 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
     private async Task StartAsync(AnalysisCatalog atParis)
     {
-        _nodes.Add(await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")) with { Analyses = Extended }));
+        _nodes.Add(
+            await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")) with { Analyses = Extended }));
         await Hub.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
         foreach (var hospital in SmallFederation.Hospitals)
         {

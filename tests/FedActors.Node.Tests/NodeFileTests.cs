@@ -138,13 +138,17 @@ public sealed class NodeFileTests
         yield return Case("node { role = hub, hub { listen = [a] } }", InputFaults.WrongType, "node.hub.listen");
         yield return Case("node { role = hub, hospital { hub = [] } }", HospitalFaults.SettingOfAnotherRole,
             "node.hospital");
-        yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", HospitalFaults.SettingOfAnotherRole, "node.hub");
+        yield return Case($"node {{ role = hospital\n{Good}\nhub {{ }} }}", HospitalFaults.SettingOfAnotherRole,
+            "node.hub");
         yield return Case("node { role = hospital }", InputFaults.MissingKey, "node.hospital.datasets");
-        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), RuntimeFaults.AddressMalformed, "node.hospital.proxy.address");
-        yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""), RuntimeFaults.AddressMalformed,
+        yield return Case(Hospital("", "proxy.address = \"proxy:3128\""), RuntimeFaults.AddressMalformed,
+            "node.hospital.proxy.address");
+        yield return Case(Hospital("", "proxy.address = \"http://user:secret@proxy:3128\""),
+            RuntimeFaults.AddressMalformed,
             "node.hospital.proxy.address");
         yield return Case("node { role = hub, log = xml }", InputFaults.UnknownName, "node.log");
-        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"), RuntimeFaults.EndpointNotProtected,
+        yield return Case(Hospital("", "management { listen = 0.0.0.0, port = 7075 }"),
+            RuntimeFaults.EndpointNotProtected,
             "node.hospital.management.listen");
         yield return Case(Hospital("", "management { port = auto }"), InputFaults.WrongType,
             "node.hospital.management.port");

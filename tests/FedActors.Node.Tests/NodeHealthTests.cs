@@ -6,8 +6,8 @@ using FedActors.Core.Faults;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
-using FedActors.Protocol.Faults;
 using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
@@ -26,7 +26,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     // If you add a metric, make sure that neither its value nor its labels come from patient data.
     private static readonly string[] Reviewed =
     [
-        "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes", "fedactors_hospital_connected",
+        "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes",
+            "fedactors_hospital_connected",
         "fedactors_hub_contact_timestamp_seconds", "fedactors_members_expiry_timestamp_seconds",
         "fedactors_privacy_epsilon_limit", "fedactors_privacy_epsilon_spent",
         "fedactors_ready", "fedactors_round_phase", "fedactors_round_phase_duration_seconds",
@@ -57,7 +58,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
             await _federation.StartHospital(hospital, section);
             hospitals.Add(Locate(port));
         }
-        var ended = await node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
 
         foreach (var at in hospitals.Append(hub))
@@ -108,7 +110,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         File.WriteAllText(heard, "");
         Assert.That((await Get(at, "readyz")).Text, Does.StartWith("FA-6026: "));
         File.SetLastWriteTimeUtc(heard, DateTime.UtcNow.AddMinutes(-5.5));
-        Assert.That((await Get(at, "readyz")).Text, Does.StartWith("FA-7101: The last contact with the hub was 5 min ago."));
+        Assert.That((await Get(at, "readyz")).Text,
+            Does.StartWith("FA-7101: The last contact with the hub was 5 min ago."));
         Assert.That(await Get(at, "livez"), Is.EqualTo((HttpStatusCode.OK, "ok\n")), "a restart would not help");
     }
 

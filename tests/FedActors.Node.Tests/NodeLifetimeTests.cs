@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using FedActors.Data;
-using FedActors.Node.Hosting;
 using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
 
 namespace FedActors.Node.Tests;
 

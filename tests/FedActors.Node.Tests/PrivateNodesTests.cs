@@ -2,8 +2,8 @@ using System.Text;
 using Akka.Actor;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Records;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Scheduling;
+using FedActors.Node.Hosting;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;

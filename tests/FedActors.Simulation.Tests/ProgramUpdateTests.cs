@@ -77,7 +77,7 @@ public sealed class ProgramUpdateTests
         var (_, output, error) =
             Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
         // The hospitals can refuse before the command ends.
-        Assert.That(output + error, Does.Contain("is accepted").Or.Contain("was accepted and failed at once"));
+        Assert.That(output + error, Does.Contain("is accepted").Or.Contain("refused"));
         return await scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
     }
 }

@@ -16,7 +16,8 @@ namespace FedActors.TestKit;
 /// </summary>
 public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId hospital) : IHubClient
 {
-    private static readonly Fault Lost = new(RuntimeFaults.HubUnreachable, "The question or its answer is lost.", "", "");
+    private static readonly Fault Lost = new(RuntimeFaults.HubUnreachable, "The question or its answer is lost.", "",
+        "");
 
     private SplitMix64? _random;
     private int[] _disturbed = [];
@@ -32,7 +33,8 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         return this;
     }
 
-    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience,
+        CancellationToken stop)
     {
         if (question is SessionProtocol.MailWanted)
             return await DisturbedAsync(question, stop);
@@ -42,7 +44,8 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
     public Task FetchAsync(Download file, CancellationToken stop) => CountAsync(async () =>
     {
         if (files.Find(hospital, file.Name) is not { } bytes)
-            throw new HubException(new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
+            throw new HubException(
+                new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
         await file.ReadAsync(new MemoryStream([.. bytes[file.Received..]]), bytes.Length, () => { }, stop);
         return true;
     });

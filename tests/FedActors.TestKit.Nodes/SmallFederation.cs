@@ -10,9 +10,9 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Cluster;
 using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
@@ -85,7 +85,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     {
         if (Has("analysis = describe") || Has("newton"))
             return "";
-        return Has("kind = external") ? "training.rounds = 3" : "training { algorithm = fedavg, rounds = 3, local-steps = 2 }";
+        return Has(
+            "kind = external") ? "training.rounds = 3" : "training { algorithm = fedavg, rounds = 3, local-steps = 2 }";
 
         bool Has(string text) => keys.Contains(text, StringComparison.Ordinal);
     }

@@ -22,7 +22,8 @@ public static class Training
     {
         var run = AnalysisRun.Open(offer.Job, Plans.OnlyTraining);
         var first = run.PlanRound(run.Start(GlobalModel.None) with { Weights = model }, offer.Cohort);
-        return new(offer, first with { Step = new TrainingStep((TrainingJob)run.Model!, offer.Id.Round, model) }, default);
+        return new(offer, first with { Step = new TrainingStep((TrainingJob)run.Model!, offer.Id.Round, model) },
+            default);
     }
 
     public static ITrainer FindTrainer(this HospitalSite site) => ((TrainerData)site.Data).Trainer;

@@ -1,7 +1,7 @@
-using FedActors.Protocol.Machines;
 using Akka.Actor;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Storage;
 

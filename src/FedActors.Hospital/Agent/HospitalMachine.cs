@@ -18,8 +18,8 @@ namespace FedActors.Hospital.Agent;
 /// </summary>
 public sealed class HospitalMachine : StateMachine
 {
-    /// <summary>Host → machine. The data officer has changed the policy. The host looks for this before each message. So
-    /// nothing leaves under rules that no longer hold.</summary>
+    /// <summary>Host → machine. The data officer has changed the policy. The host looks for this before each message.
+    /// So nothing leaves under rules that no longer hold.</summary>
     /// <param name="Next">The message that the machine handles afterwards.</param>
     public sealed record PolicyChanged(SitePrivacy Privacy, object Next);
 

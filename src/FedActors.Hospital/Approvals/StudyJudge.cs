@@ -167,7 +167,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         if (study.Approval!.Patients > site.MostPatients)
             return Wait(
-                job, HospitalFaults.NominalPatientsFarOff, "This hospital must correct nominal-patients in its policy.");
+                job, HospitalFaults.NominalPatientsFarOff,
+                "This hospital must correct nominal-patients in its policy.");
         return null;
     }
 

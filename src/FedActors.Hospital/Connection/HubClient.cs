@@ -303,7 +303,8 @@ public sealed class HubClient : IHubClient
                 Trouble(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
                     "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
                         + "is revoked. Ask the federation's office."),
-            HttpRequestException http => Trouble(RuntimeFaults.HubUnreachable, $"The hub does not answer: {Cause(http)}.",
+            HttpRequestException http => Trouble(RuntimeFaults.HubUnreachable,
+                $"The hub does not answer: {Cause(http)}.",
                 $"Check that the hub runs, and that {firewall}."),
             OperationCanceledException => Trouble(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
                 $"Check that the hub runs, and that {firewall}."),

@@ -47,7 +47,8 @@ internal sealed class HubInbox : ReceiveActor
         });
     }
 
-    /// <summary>The sender that the agent sees for a letter. Answers to it go back into the same conversation.</summary>
+    /// <summary>The sender that the agent sees for a letter. Answers to it go back into the same conversation.
+    /// </summary>
     public static IActorRef CreateRelay(IActorRef inbox, long conversation) => new Relay(inbox, conversation);
 
     // Only the messages of a round need files. Those of a secure session name no job, and follow the agent's answers.

@@ -1,4 +1,3 @@
-using FedActors.Runtime.Monitoring;
 using System.Collections.Immutable;
 using FedActors.Data;
 using FedActors.Hospital.Agent;
@@ -6,6 +5,7 @@ using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Hospital.Consoles;
 

@@ -11,13 +11,15 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Officer;
 
 /// <summary>
-/// Lists the settings of a signed job that differ from their defaults. It reads the same records as the analysis. So the
-/// list has every property, also one that no job file can set and only a hand-written job has.
+/// Lists the settings of a signed job that differ from their defaults. It reads the same records as the analysis. So
+/// the list has every property, also one that no job file can set and only a hand-written job has.
 /// </summary>
 public static class ChangedSettings
 {
-    // The page says these in its own words. The hospital compares the dictionary with its own. A hash names the settings.
-    private static readonly string[] KeysInWords = ["name", "study", "settings", "dataset", "where", "dictionary", "own"];
+    // The page says these in its own words. The hospital compares the dictionary with its own. The key settings
+    // is only a hash, and the analysis reads the key own.
+    private static readonly string[] KeysInWords =
+        ["name", "study", "settings", "dataset", "where", "dictionary", "own"];
 
     private static readonly string[] ClipKeys = ["privacy.clip", "privacy.derives-clip"];
 

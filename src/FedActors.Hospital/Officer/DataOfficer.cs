@@ -339,7 +339,9 @@ public sealed class DataOfficer
     {
         var study = Find(_book.ReadOrThrow(), name);
         var verdict = study.FindVerdict(Now);
-        return verdict == Verdict.Approved ? study : throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
+        if (verdict == Verdict.Approved)
+            return study;
+        throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
             $"The study is not approved. It is {EnumText.Of(verdict)}.", name, "Decide about the whole study first."));
     }
 

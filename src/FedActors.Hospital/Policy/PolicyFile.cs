@@ -30,7 +30,8 @@ public static class PolicyFile
             throw new FaultException(new Fault(PrivacyFaults.PolicyMissing, $"There is no policy file '{path}'.",
                 path, "Give the path of a policy file. hocon/policy.conf shows every key."));
         var faults = new List<Fault>();
-        var text = HoconStructure.ReadFile(path, PrivacyFaults.PolicyMissing, "Check that this user may read the file.");
+        var text = HoconStructure.ReadFile(path, PrivacyFaults.PolicyMissing,
+            "Check that this user may read the file.");
         var config = HoconFile.Parse(text, path).WithFallback(Reference.Policy);
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);

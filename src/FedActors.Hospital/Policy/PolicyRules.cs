@@ -60,8 +60,8 @@ public static class PolicyRules
         return FindRefusal(CheckRound(policy, round));
     }
 
-    /// <summary>Checks that the hospital's public number of patients is at most the weight cap. The check never uses the
-    /// true number, because the hub could find that number by trying different caps.</summary>
+    /// <summary>Checks that the hospital's public number of patients is at most the weight cap. The check never uses
+    /// the true number, because the hub could find that number by trying different caps.</summary>
     /// <param name="cap">Null for sums that cap nobody.</param>
     public static RuleVerdict CheckWeight(HospitalPolicy policy, int? cap) => RuleVerdict.Judge(
         "nominal-patients", cap is null || policy.NominalPatients <= cap, InputFaults.ValueOutOfRange,
@@ -89,7 +89,8 @@ public static class PolicyRules
             return RuleVerdict.Judge("patients-per-coefficient", holds: false, AnalysisFaults.TableTooLarge,
                 $"patients-per-coefficient {analysis.PatientsPerCoefficient}",
                 $"at least {limits.PatientsPerCoefficient}");
-        return RuleVerdict.Judge("maximum-cells", analysis.MostCells <= limits.MaximumCells, AnalysisFaults.TableTooLarge,
+        return RuleVerdict.Judge("maximum-cells", analysis.MostCells <= limits.MaximumCells,
+            AnalysisFaults.TableTooLarge,
             $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
     }
 
@@ -141,7 +142,8 @@ public static class PolicyRules
     {
         var rounds = Math.Max(1, job.Model?.Rounds ?? 1);
         yield return Check(policy.WithoutNoise);
-        yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds, HospitalFaults.RoundsAbovePolicy,
+        yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds,
+            HospitalFaults.RoundsAbovePolicy,
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");
     }
 
@@ -192,7 +194,8 @@ public static class PolicyRules
 
         var releases = prices.Max(terms => terms.Releases);
         yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
-            HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included", $"at most {policy.MaximumRounds}");
+            HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included",
+            $"at most {policy.MaximumRounds}");
     }
 
     private static RuleVerdict CheckCohort(HospitalPolicy policy, Quorum quorum, int? invited)

@@ -126,7 +126,8 @@ public static class JobCommands
         if (reason.Length > 0)
             lines.Insert(1, reason);
         if (job.Run is { } run)
-            lines.AddRange([DescribeMethod(run), $"Privacy: {Names.Of(run.Job.Privacy.Mode)}", $"Plan hash {run.Hash}"]);
+            lines.AddRange(
+                [DescribeMethod(run), $"Privacy: {Names.Of(run.Job.Privacy.Mode)}", $"Plan hash {run.Hash}"]);
         lines.Add(
             $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
         if (records.Committed.Any(record => record.Iteration > 0))

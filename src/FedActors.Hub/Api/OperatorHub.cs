@@ -147,7 +147,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
     public Task<BlobProtocol.Found> ReadModelAsync(string job, CancellationToken cancel) =>
-        AskAsync<BlobProtocol.Found>(new SchedulerProtocol.Ask(job, new JobProtocol.ModelWanted()), ModelPatience, cancel);
+        AskAsync<BlobProtocol.Found>(new SchedulerProtocol.Ask(job, new JobProtocol.ModelWanted()), ModelPatience,
+            cancel);
 
     /// <summary>Stores the weights that a submitted job waits for. They pass through a file, not through memory.
     /// </summary>
@@ -170,7 +171,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             // The store reads the file, so the file must stay open even if the sender leaves.
             var keep = new SchedulerProtocol.KeepStart(job.Name, file);
             await AskAsync<BlobProtocol.Stored>(keep, ModelPatience, CancellationToken.None);
-            await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(job.Name), CancellationToken.None);
+            await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(job.Name),
+                CancellationToken.None);
         }, cancel);
 
     /// <summary>The state of the job's open round, or null if no round is open.</summary>
@@ -277,7 +279,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     // The management endpoint of a node can only be reached on the node's own machine.
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
-        ? new Fault(RuntimeFaults.NodeNotLeading, $"This node does not lead the hub. The leader is {leader.Address}.", "",
+        ? new Fault(RuntimeFaults.NodeNotLeading,
+            $"This node does not lead the hub. The leader is {leader.Address}.", "",
             "Run the command on the leader's machine, or connect to it with "
                 + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
         : new Fault(RuntimeFaults.NodeNotLeading, "The hub has no leader at the moment.", "",

@@ -19,7 +19,7 @@ public static class RoundReport
     [
         Number(record.Id.Round), Number(record.Id.Attempt), Number(record.Included.Length),
             Number(record.Dropped.Length), Loss(record),
-        $"committed{Tail(", model ", record.Model == default ? "" : $"{record.Model}"[..12])}{Tail(", ", Failed(record))}",
+        $"committed{Tail(", model ", ShortenModel(record))}{Tail(", ", Failed(record))}",
     ];
 
     public static string[] Row(FederationEvent.AttemptFailed failure) =>
@@ -185,6 +185,8 @@ public static class RoundReport
 
     private static DroppedHospital Document(Dropout drop) =>
         new(drop.Hospital.ToString(), drop.Phase.ToString(), drop.Reason.ToString(), drop.Detail);
+
+    private static string ShortenModel(RoundRecord record) => record.Model == default ? "" : $"{record.Model}"[..12];
 
     private static string StepName(RoundRecord record) =>
         record.Iteration == 0 ? record.Step : $"{record.Step} {record.Iteration}";

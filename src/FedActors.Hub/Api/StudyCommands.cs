@@ -24,7 +24,8 @@ internal static class StudyCommands
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
         await hub.ReadAheadAsync((reader, _) => reader.Check(study), cancel);
-        var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study), cancel);
+        var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study),
+            cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
         var details = (StudyDetails)shown.Document with { New = wasNew };
         var news = wasNew ? "is proposed" : "was already proposed. Nothing was changed";

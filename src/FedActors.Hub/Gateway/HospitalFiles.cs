@@ -10,8 +10,8 @@ using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a hospital can
-/// read the models of the last two rounds that it was offered, and the newest open sum. It can send only the update
+/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a hospital
+/// can read the models of the last two rounds that it was offered, and the newest open sum. It can send only the update
 /// that the job has requested from it. The <see cref="HospitalGateway"/> says what is offered and requested.
 /// Thread-safe.
 /// </summary>
@@ -26,7 +26,8 @@ public sealed class HospitalFiles
     /// <summary>Whether this node leads the hub.</summary>
     public bool IsOpen => _models is not null;
 
-    /// <summary>How far the hospitals have downloaded a job's open sum, in bytes. Repeated bytes do not count.</summary>
+    /// <summary>How far the hospitals have downloaded a job's open sum, in bytes. Repeated bytes do not count.
+    /// </summary>
     public long CountSumBytesSent(string job) => _jobs.GetValueOrDefault(job)?.Sum?.Sent.Values.Sum() ?? 0;
 
     /// <summary>This node leads the hub from now on.</summary>

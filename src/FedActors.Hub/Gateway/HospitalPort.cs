@@ -385,7 +385,8 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         using var bytes = new MemoryStream();
         await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
-        if (!WireSerializer.TryRead($"{context.Request.Headers[HubHeaders.Kind]}", bytes.ToArray(), out var message, out _)
+        var kind = $"{context.Request.Headers[HubHeaders.Kind]}";
+        if (!WireSerializer.TryRead(kind, bytes.ToArray(), out var message, out _)
             || message is not SessionProtocol.IQuestion question || question.Hospital != member.Hospital)
             return StatusCodes.Status400BadRequest;
         try

@@ -64,7 +64,8 @@ public static class JobProtocol
     /// <summary>Scheduler → coordinator. Stop, once the earlier questions are answered.</summary>
     public sealed record Dismiss : IJobMessage;
 
-    /// <summary>Scheduler → coordinator. Heads of privacy ledgers that hospitals sent after the job had begun.</summary>
+    /// <summary>Scheduler → coordinator. Heads of privacy ledgers that hospitals sent after the job had begun.
+    /// </summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the bytes of the newest model. The blob store answers, or the
@@ -103,7 +104,8 @@ public static class JobProtocol
         public bool EndsJob { get; init; }
     }
 
-    /// <summary>Coordinator → submitter, before the first round that improves the model, also after a restart.</summary>
+    /// <summary>Coordinator → submitter, before the first round that improves the model, also after a restart.
+    /// </summary>
     /// <param name="Description">As <see cref="IJobModel.Description"/>, with the inputs decided.</param>
     public sealed record ModelDecided(string Description) : IJobMessage;
 

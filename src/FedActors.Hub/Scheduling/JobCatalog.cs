@@ -84,8 +84,8 @@ internal sealed class JobCatalog(RequestReader reader, AnalysisFactory analyses)
         if (terms.EarlierJob is { } name && FindMisfit(name, state.Find(name), run.Model!) is { } misfit)
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, misfit,
                 $"{submit.Where}: job.start-from",
-                "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with the "
-                    + "same centres and scales."));
+                "'fedactors job list' shows the jobs. Both jobs need the same study, model, target and inputs, with "
+                    + "the same centres and scales."));
         return run;
     }
 

@@ -30,7 +30,8 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public Consent Consent => scheduler.Relay.GetConsent(Job);
 
     /// <summary>The study's hospitals that are still members.</summary>
-    public ImmutableArray<HospitalId> Members => Study.Plan.Hospitals.RemoveAll(one => !HospitalSet.Holds(View.Members, one));
+    public ImmutableArray<HospitalId> Members =>
+        Study.Plan.Hospitals.RemoveAll(one => !HospitalSet.Holds(View.Members, one));
 
     private ScheduledJob Job => scheduler.State.Find(name)!;
 

@@ -47,8 +47,8 @@ internal sealed class JournalAudit : ReceivePersistentActor
     // Akka stops the actor after this call.
     protected override void OnRecoveryFailure(Exception reason, object? message = null) => _asker.Tell(
         Refused(HubFaults.JournalAltered,
-            $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from the "
-                + $"events before it: {reason.Message}",
+            $"Event {JournalingActor.FindFailedEvent(LastSequenceNr, message)} was altered, or does not follow from "
+                + $"the events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));
 
     private SchedulerProtocol.Refused Refused(FaultNumber number, string what, string fix) =>

@@ -1,4 +1,3 @@
-using FedActors.Runtime.Monitoring;
 using System.Collections.Immutable;
 using FedActors.Data;
 using FedActors.Hospital.Agent;
@@ -6,9 +5,10 @@ using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Node.Monitoring;
-using FedActors.Protocol.Faults;
 using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Hosting;
 

@@ -1,6 +1,6 @@
 using FedActors.Hospital.Officer;
-using FedActors.Protocol.Faults;
 using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

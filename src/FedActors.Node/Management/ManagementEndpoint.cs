@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using FedActors.Hub.Rounds;
-using FedActors.Node.Monitoring;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
-using FedActors.Protocol.Faults;
+using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using Microsoft.AspNetCore.Builder;

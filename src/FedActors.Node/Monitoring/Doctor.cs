@@ -84,7 +84,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         var notices = identity.ListNotices(now).ToList();
         var until = identity.Certificate.NotAfter.ToUniversalTime();
         if (until > now)
-            Report("certificate expiry", until, notices.Find(one => one.Number == RuntimeFaults.CertificateExpiresSoon));
+            Report("certificate expiry", until,
+                notices.Find(one => one.Number == RuntimeFaults.CertificateExpiresSoon));
         Report("members file expiry", identity.Members.List.Expires,
             notices.Find(one => one.Number != RuntimeFaults.CertificateExpiresSoon));
 

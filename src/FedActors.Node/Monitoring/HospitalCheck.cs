@@ -1,8 +1,8 @@
 using Akka.Actor;
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
-using FedActors.Protocol.Faults;
 using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Monitoring;

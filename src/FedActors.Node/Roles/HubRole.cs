@@ -176,7 +176,8 @@ internal sealed class HubRole : IRole
 
     private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
     {
-        var settings = new HubLeader.Settings(Database!, gateway, identity, _hub.Patience, _clock, _plan.Analyses.Create)
+        var settings = new HubLeader.Settings(
+            Database!, gateway, identity, _hub.Patience, _clock, _plan.Analyses.Create)
         {
             Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
             Folder = _plan.Data,

@@ -15,7 +15,8 @@ internal sealed class PolicyWatch(string path, SitePrivacy first, ILoggingAdapte
     private string? _text;
     private bool _hasRead;
 
-    /// <summary>The rules that the file holds now. The result is the same object until the file's text changes.</summary>
+    /// <summary>The rules that the file holds now. The result is the same object until the file's text changes.
+    /// </summary>
     public SitePrivacy Read()
     {
         lock (_gate)
@@ -55,7 +56,8 @@ internal sealed class PolicyWatch(string path, SitePrivacy first, ILoggingAdapte
                 return _current with { Policy = policy, PolicyFault = null };
             throw new FaultException(new Fault(HospitalFaults.PolicyUnusable,
                 $"The scope has changed, but the node's ledger belongs to '{_current.Policy.Scope}'.",
-                $"{path}: policy.scope", "Write the old scope again. Another scope needs its own ledger, and a restart."));
+                $"{path}: policy.scope",
+                "Write the old scope again. Another scope needs its own ledger, and a restart."));
         }
         catch (FaultException e)
         {

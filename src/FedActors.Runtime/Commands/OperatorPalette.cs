@@ -60,13 +60,15 @@ public static class OperatorPalette
             "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
                 + "describes the newest committed model.",
             "job export breast-tumour",
-            [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)]).AsExport().For(Role.Researcher),
+            [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)])
+                .AsExport().For(Role.Researcher),
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job]).For(Everybody),
         Query<ShowGrid>(
             "rounds", "grid", "Shows which hospitals were in each of 40 rounds, and why the others were not.",
             "rounds grid --job breast-tumour",
-            [new("round", "N", "The last round to show. Default: the newest.", ArgumentKind.Number), Job]).For(Everybody),
+            [new("round", "N", "The last round to show. Default: the newest.", ArgumentKind.Number), Job])
+                .For(Everybody),
         Watch<WatchRounds>("rounds", "watch", "Shows a job's rounds live until the job ends.",
             "rounds watch", Job).For(JobRoles),
         Query<ShowRound>("rounds", "show", "Shows a committed round: its hospitals, loss, traffic, duration and model.",

@@ -5,8 +5,8 @@ namespace FedActors.Runtime.Faults;
 /// <summary>Faults of files of settings, databases, identities and connections. Nodes and clients share them.</summary>
 public static class RuntimeFaults
 {
-    /// <summary>A job, study, policy or dictionary file is not valid HOCON. A brace, bracket or quote is missing or extra, or a comma is in the
-    /// wrong place.</summary>
+    /// <summary>A job, study, policy or dictionary file is not valid HOCON. A brace, bracket or quote is missing or
+    /// extra, or a comma is in the wrong place.</summary>
     /// <remedy>Check the line that the message names. Inside a list, put each section on its own lines, without commas
     /// between sections.</remedy>
     public static readonly FaultNumber JobFileUnreadable = new(1002, ExitCode.BadInput);

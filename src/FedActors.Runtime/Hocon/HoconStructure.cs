@@ -62,7 +62,8 @@ public static partial class HoconStructure
                     i = EndOf(text, i, "\n") - 1;
                     break;
                 case '$' when text.AsSpan(i).StartsWith("${"):
-                    return new TextFault(RuntimeFaults.ConfigRefers, line, "The text refers to another value with '${'.",
+                    return new TextFault(RuntimeFaults.ConfigRefers, line,
+                        "The text refers to another value with '${'.",
                         "Write the value itself. To write the characters '${' themselves, put the value in quotes.");
                 case 'i' when !isInList && at == Place.Start && IsInclude(text.AsSpan(i)):
                     return new TextFault(RuntimeFaults.ConfigRefers, line, "The text includes another file.",

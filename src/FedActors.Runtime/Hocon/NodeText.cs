@@ -30,7 +30,8 @@ public static class NodeText
     /// <summary>The absolute path of the folder that a key of the section <c>node</c> names.</summary>
     public static string ReadFolder(HoconReader node, string key)
     {
-        var path = node.Filled(key, "The path is empty.", "Write a path. A relative path starts at this file's folder.");
+        var path = node.Filled(key, "The path is empty.",
+            "Write a path. A relative path starts at this file's folder.");
         return Path.Combine(node.Folder, path);
     }
 }

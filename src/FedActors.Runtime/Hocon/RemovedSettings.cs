@@ -13,7 +13,8 @@ internal static class RemovedSettings
 
     private const string SecureSums = $"{AlwaysSecure} A large simulation leaves out the masks itself.";
 
-    private const string RobustRules = "Nothing replaces it: a robust rule must read single updates, and sums are always "
+    private const string RobustRules =
+        "Nothing replaces it: a robust rule must read single updates, and sums are always "
         + "secure. See docs/strategies.md.";
 
     private const string OwnState =

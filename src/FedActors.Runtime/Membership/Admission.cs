@@ -23,7 +23,7 @@ public sealed record Admission(MemberIdentity Identity, Func<Member, bool> IsWel
         var name = Certificates.NameOf(certificate);
         var key = Certificates.KeyOf(certificate);
         if (members.Revokes(key))
-            return $"{RuntimeFaults.CertificateRevoked.Code()}: the office has revoked or replaced this key of '{name}'";
+            return $"{RuntimeFaults.CertificateRevoked}: the office has revoked or replaced this key of '{name}'";
         if (members.Find(name, key) is not { } member)
             return $"the members file does not name '{name}' with this key";
         return IsWelcome(member) ? null : $"'{name}' is not allowed to connect here";

@@ -11,7 +11,8 @@ using Inbox = FedActors.Protocol.SecureSum.SecureAggregationProtocol.Inbox;
 
 namespace FedActors.Runtime.Storage;
 
-/// <summary>The messages of Protocol and the records within them. The wire and the journals share these lines.</summary>
+/// <summary>The messages of Protocol and the records within them. The wire and the journals share these lines.
+/// </summary>
 public static class ProtocolRecords
 {
     public static ImmutableArray<Line> Lines { get; } =

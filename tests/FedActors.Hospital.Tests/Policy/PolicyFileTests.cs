@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
@@ -27,7 +26,7 @@ public sealed class PolicyFileTests
         Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
             "ward", WithoutNoise.Refuse, [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
             new CompositionRule(null, 0), 2000, 3, 0, 0.5, 1,
-            2000, 3, 1, SecureAggregationRequired: true)));
+            2000, 3, 1)));
         Assert.That(policy.Modes, Is.EqualTo(new[] { PrivacyMode.PatientLocal }));
     }
 
@@ -39,26 +38,11 @@ public sealed class PolicyFileTests
     }
 
     [Test]
-    public void Every_sample_keeps_the_limits_of_a_policy_that_only_allows_training_without_noise()
+    public void The_removed_rule_about_plain_sums_names_its_successor()
     {
-        var samples = Directory.GetFiles(
-            Path.Combine(SampleData.Repository, "samples"), "job.conf", SearchOption.AllDirectories);
-        var limits = Read($"{Least}, training-without-noise = allow").Updates!;
-        Assert.That(samples, Has.Length.GreaterThan(4));
-        foreach (var sample in samples)
-        {
-            var faults = new List<Fault>();
-            var plan = JobFile.Open(sample, []).Read(faults);
-            Assert.That(faults, Is.Empty);
-            // A simulation reads the inputs and counts the patients. No sample has more inputs, or fewer patients.
-            plan = plan with
-            {
-                Patients = 100,
-                Model = plan.Model with { Features = [.. Enumerable.Range(0, 40).Select(i => $"x{i}")] },
-            };
-            Assert.That(PolicyRules.Check(limits, plan).Where(verdict => verdict.Refusal is not null),
-                Is.Empty, sample);
-        }
+        var refused = Assert.Throws<FaultException>(() => Read($"{Least}, secure-aggregation-required = on"))!;
+
+        Assert.That(refused.Faults.Single().Fix, Does.Contain("always secure"));
     }
 
     [Test]

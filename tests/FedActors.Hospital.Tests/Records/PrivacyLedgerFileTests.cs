@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Identity;

@@ -56,7 +56,8 @@ internal static class BlobStoreContract
             {
                 store.Tell(new BlobProtocol.Get(NameOf(model)), test.TestActor);
                 Assert.That(test.ExpectMsg<object>(),
-                    models.Contains(model) ? Is.InstanceOf<BlobProtocol.Found>() : Is.InstanceOf<BlobProtocol.Missing>(),
+                    models.Contains(model) ? Is.InstanceOf<BlobProtocol.Found>()
+                        : Is.InstanceOf<BlobProtocol.Missing>(),
                     $"{model}");
             }
         }

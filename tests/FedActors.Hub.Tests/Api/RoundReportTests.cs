@@ -47,7 +47,8 @@ public sealed class RoundReportTests
 
     [Test]
     public void A_job_that_has_just_begun_is_not_said_to_wait() => Assert.That(
-        RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting), null),
+        RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting),
+            null),
         Is.EqualTo("Job first is between two rounds, or its result is being signed."));
 
     [Test]
@@ -129,7 +130,8 @@ public sealed class RoundReportTests
 
         Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
             .And.Contain("AUROC 0.8125 of the model of training round 1"));
-        Assert.That(((int)line.ReadJson()["failed"]!, (double)line.ReadJson()["byHospitals"]!["auroc"]!), Is.EqualTo((1, 0.8125)));
+        Assert.That(((int)line.ReadJson()["failed"]!, (double)line.ReadJson()["byHospitals"]!["auroc"]!),
+            Is.EqualTo((1, 0.8125)));
     }
 
     private static SchedulerProtocol.JobView Job(string name, JobStage stage, string reason = "")
@@ -141,6 +143,7 @@ public sealed class RoundReportTests
         return new SchedulerProtocol.JobView(job, stage, () => run);
     }
 
-    private static SchedulerProtocol.View View(ImmutableArray<SchedulerProtocol.JobView> jobs, bool attached, string? suspended = null) =>
+    private static SchedulerProtocol.View View(ImmutableArray<SchedulerProtocol.JobView> jobs, bool attached,
+        string? suspended = null) =>
         new(jobs, [new(Berlin, attached, Now, null), new(Paris, attached, Now, suspended)]);
 }

@@ -21,7 +21,8 @@ public static class HostilePayloads
         yield return new TestCaseData(AsAnAttacker(new FileInfo("file"))).SetArgDisplayNames("a file");
         yield return new TestCaseData(AsAnAttacker(typeof(FileInfo))).SetArgDisplayNames("a type");
         yield return new TestCaseData(AsAnAttacker(new List<object> { new Gadget() })).SetArgDisplayNames("a list");
-        yield return new TestCaseData(AsAnAttacker(new GiveUp[] { new(Round, new("a")) })).SetArgDisplayNames("an array");
+        yield return new TestCaseData(AsAnAttacker(new GiveUp[] { new(Round, new("a")) }))
+            .SetArgDisplayNames("an array");
         yield return new TestCaseData(AsAnAttacker(Round)).SetArgDisplayNames("part of a message");
         yield return new TestCaseData(AsAnAttacker("text")).SetArgDisplayNames("a text");
         yield return new TestCaseData(Nested(100_000)).SetArgDisplayNames("nested without end");

@@ -37,7 +37,8 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     }
 
     [Test]
-    public void A_question_with_an_impossible_time_to_wait_is_answered([Values(long.MinValue, long.MaxValue)] long ticks)
+    public void A_question_with_an_impossible_time_to_wait_is_answered(
+        [Values(long.MinValue, long.MaxValue)] long ticks)
     {
         _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
         var wanted = new MailWanted(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
@@ -50,7 +51,8 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void An_exception_during_one_question_does_not_shut_out_the_other_hospitals()
     {
-        _gateway.Tell(new Posted(Berlin, [.. _berlin.Seal(0, "kind", []).Select(one => one with { Manifest = null! })]));
+        _gateway.Tell(
+            new Posted(Berlin, [.. _berlin.Seal(0, "kind", []).Select(one => one with { Manifest = null! })]));
 
         Ask<Challenge>(new Hello(Paris, default));
     }

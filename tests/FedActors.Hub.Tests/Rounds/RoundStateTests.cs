@@ -70,7 +70,8 @@ public sealed class RoundStateTests
     {
         var state = Opened().Drop(Cohort[1], DropReason.Failed, "It failed.");
 
-        var @event = (RoundEvent.SurvivorSetFixed)Events(Masking(state).DecideSurvivors([Cohort[3], Cohort[0]], Sum, 99, Now))
+        var @event = (RoundEvent.SurvivorSetFixed)Events(
+            Masking(state).DecideSurvivors([Cohort[3], Cohort[0]], Sum, 99, Now))
             .Single();
 
         Assert.That(@event.Survivors, Is.EqualTo(new[] { Cohort[0], Cohort[3] }));
@@ -141,7 +142,8 @@ public sealed class RoundStateTests
     {
         var state = Opened(require: [new HospitalId("c")]);
 
-        var aborted = (RoundEvent.Aborted)Events(Masking(state).DecideSurvivors([Cohort[0], Cohort[1]], Sum, 1, Now)).Single();
+        var aborted = (RoundEvent.Aborted)Events(Masking(state).DecideSurvivors([Cohort[0], Cohort[1]], Sum, 1, Now))
+            .Single();
 
         Assert.That(aborted.Number, Is.EqualTo(HubFaults.HospitalRequired));
         Assert.That(aborted.Reason, Does.Contain("needs c"));

@@ -89,7 +89,9 @@ public sealed class ChangedJournalTests
             ImmutableArray<HospitalId> members = [.. Many.Select((_, number) => new HospitalId($"h{number:000}"))];
             var hospitals = new RemoteHospitals(() => members, Patience, TimeProvider.System);
             using var study = new MadeUpStudy(MadeUpStudy.NameHospitals(3));
-            var hub = MadeUpHub.CreateServices(study, Nobody.Instance, TimeProvider.System) with { Hospitals = hospitals };
+            var hub = MadeUpHub.CreateServices(study, Nobody.Instance,
+                TimeProvider.System) with
+            { Hospitals = hospitals };
             var scheduler = system.ActorOf(JobScheduler.Props(hub));
             foreach (var (number, reason) in more.Index())
                 await scheduler.Ask<SchedulerProtocol.Accepted>(

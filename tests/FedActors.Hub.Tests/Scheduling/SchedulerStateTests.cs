@@ -32,7 +32,8 @@ public sealed class SchedulerStateTests
         var decision = scheduler.DecideSubmit(new(Now, "a", Sign("text of a")));
 
         Assert.That(Events(decision), Has.Length.EqualTo(events));
-        Assert.That(Then(scheduler, _ => decision).Find("a")!.Stage, Is.EqualTo(events == 1 ? JobStage.Waiting : stage));
+        Assert.That(Then(scheduler, _ => decision).Find("a")!.Stage,
+            Is.EqualTo(events == 1 ? JobStage.Waiting : stage));
     }
 
     [Test]
@@ -137,7 +138,8 @@ public sealed class SchedulerStateTests
     {
         Assert.Throws<InvalidOperationException>(() =>
             SchedulerState.Empty.Apply(new SchedulerEvent.JobEnded(Now, "a", JobStage.Done, "")));
-        Assert.Throws<InvalidOperationException>(() => SchedulerState.Empty.Apply(new SchedulerEvent.AbortAsked(Now, "a", "")));
+        Assert.Throws<InvalidOperationException>(
+            () => SchedulerState.Empty.Apply(new SchedulerEvent.AbortAsked(Now, "a", "")));
         Assert.Throws<InvalidOperationException>(() =>
             With(Submit("a")).Apply(new SchedulerEvent.JobSubmitted(Now, "a", Sign("text of a"))));
         Assert.Throws<InvalidOperationException>(() =>

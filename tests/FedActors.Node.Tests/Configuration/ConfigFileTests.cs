@@ -30,7 +30,8 @@ public sealed class ConfigFileTests : IDisposable
                 + "\"0.0.0.0\" } } }");
 
         Assert.That(Faults(), Is.EquivalentTo((FaultNumber[])
-            [InputFaults.UnknownKey, InputFaults.UnknownKey, InputFaults.WrongType, RuntimeFaults.EndpointNotProtected]));
+            [InputFaults.UnknownKey, InputFaults.UnknownKey, InputFaults.WrongType,
+                RuntimeFaults.EndpointNotProtected]));
     }
 
     [TestCase("", "FA-1060")]

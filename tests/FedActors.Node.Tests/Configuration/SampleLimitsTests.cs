@@ -14,7 +14,8 @@ public sealed class SampleLimitsTests
     public void Every_sample_keeps_the_limits_of_a_policy_that_only_allows_training_without_noise()
     {
         var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = true };
-        var samples = Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf", SearchOption.AllDirectories)
+        var samples = Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
+            SearchOption.AllDirectories)
             .Where(sample => Path.GetFileName(Path.GetDirectoryName(sample)) != OnlySimulated)
             .Select(sample => JobFile.Open(sample, [])).Where(file => file.Trains).ToList();
 

@@ -55,7 +55,8 @@ public sealed class PostgresQueryTests
     public void Numbers_with_more_digits_than_a_decimal_are_read()
     {
         var table = Read("SELECT round(1 / 3.0, 60) AS third, 'NaN'::numeric AS \"No value\", 'a' AS word; ");
-        Assert.That((table.Find("third")!.Number(0), table.Find("No value")!.IsMissing(0)), Is.EqualTo((1 / 3.0, true)));
+        Assert.That((table.Find("third")!.Number(0), table.Find("No value")!.IsMissing(0)),
+            Is.EqualTo((1 / 3.0, true)));
     }
 
     [Test]
@@ -137,7 +138,8 @@ public sealed class PostgresQueryTests
 
     [Test]
     public void A_last_semicolon_is_found_after_any_kind_of_text([Values("$$it's$$", @"E'it\'s'")] string text) =>
-        Assert.That(Read($"SELECT 1 / 2.0 AS half, {text} AS word; -- it's done").Columns[1].Text(0), Is.EqualTo("it's"));
+        Assert.That(Read($"SELECT 1 / 2.0 AS half, {text} AS word; -- it's done").Columns[1].Text(0),
+            Is.EqualTo("it's"));
 
     [Test]
     public void A_password_in_the_name_of_the_user_is_not_repeated()

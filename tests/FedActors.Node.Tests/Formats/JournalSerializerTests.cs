@@ -64,7 +64,8 @@ public sealed class JournalSerializerTests : ActorTest
         (new FederationEvent.RoundCommitted(At, new RoundRecord(Id, [A], [], One)), "round-committed/1"),
         (new FederationEvent.RoundCommitted(At, Record), "round-committed/1"),
         (new FederationEvent.AttemptFailed(At, Id, HubFaults.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),
-        (new RoundEvent.Opened(At, Id, One, Two, [A, B], new SumShape(Spec.Ring, Spec.Noise, 3, true), At.AddMinutes(1)),
+        (new RoundEvent.Opened(At, Id, One, Two, [A, B], new SumShape(Spec.Ring, Spec.Noise, 3, true),
+            At.AddMinutes(1)),
             "round-opened/1"),
         (new RoundEvent.SurvivorSetFixed(At, [A], [Gone], One, 77), "survivor-set-fixed/1"),
         (new RoundEvent.Aborted(At, HubFaults.HospitalRequired, "why", [Gone]), "round-aborted/1"),
@@ -97,7 +98,8 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.StudyProposed(At, Study), "study-proposed/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
         (new FederationEvent.ResultSigned(At, new ResultEvidence(
-            new(new(One, MadeUpStudy.Plan([A]), "ada", Signature), new(Two, MadeUpStudy.Job, "ada", Signature), One, Two),
+            new(new(One, MadeUpStudy.Plan([A]), "ada", Signature), new(Two, MadeUpStudy.Job, "ada", Signature), One,
+                Two),
             [new ResultAnswer(A, ResultVerdict.Computed, "", One, Signature)], Members: [1, 2])), "result-signed/1"),
         (new SchedulerEvent.StartChosen(At, "job", One), "start-chosen/1"),
         (new SchedulerEvent.ModelDescribed(At, "job", """{"kind":"cox"}"""), "model-described/1"),
@@ -127,7 +129,8 @@ public sealed class JournalSerializerTests : ActorTest
 
     /// <summary>The audit chain hashes these bits. If they changed, the hub would refuse its own journal.</summary>
     [Test]
-    public void Any_number_in_a_hospitals_ledger_head_reads_back_bit_for_bit([Values(0, long.MinValue, -1, 1)] long bits)
+    public void Any_number_in_a_hospitals_ledger_head_reads_back_bit_for_bit(
+        [Values(0, long.MinValue, -1, 1)] long bits)
     {
         var spent = new PrivacyBudget(BitConverter.Int64BitsToDouble(bits), 0);
         var written = new MaskingEvent.LedgersWitnessed([new(A, "ward", new LedgerHead(1, One, spent), default)]);

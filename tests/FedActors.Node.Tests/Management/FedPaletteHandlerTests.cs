@@ -120,7 +120,8 @@ public sealed class FedPaletteHandlerTests : ActorTest
                         [new HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
             var result = new JobResult("small", "train", ["berlin", "paris"]).ToBytes();
-            Receive<SchedulerProtocol.ResultWanted>(_ => Sender.Tell(new BlobProtocol.Found(Digest.Of(result), [.. result])));
+            Receive<SchedulerProtocol.ResultWanted>(
+                _ => Sender.Tell(new BlobProtocol.Found(Digest.Of(result), [.. result])));
             Receive<SchedulerProtocol.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
                 : new SchedulerProtocol.Refused([])));

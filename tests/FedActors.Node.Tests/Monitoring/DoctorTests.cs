@@ -50,7 +50,8 @@ public sealed class DoctorTests : IAsyncDisposable
         await _federation.StopAsync("hub");
 
         var away = Of(await Examine(file), "access to the hub");
-        Assert.That(Code(await new Doctor(new OffClock(TimeSpan.FromMinutes(2)), HospitalTrainers.Load).ExamineAsync(file),
+        Assert.That(
+            Code(await new Doctor(new OffClock(TimeSpan.FromMinutes(2)), HospitalTrainers.Load).ExamineAsync(file),
                 "connection to the hub"),
             Is.EqualTo("warn FA-7101"));
 
@@ -130,7 +131,8 @@ public sealed class DoctorTests : IAsyncDisposable
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(days));
 
-        Assert.That(Code(await new Doctor(clock, HospitalTrainers.Load).ExamineAsync(Hub()), check), Is.EqualTo(expected));
+        Assert.That(Code(await new Doctor(clock, HospitalTrainers.Load).ExamineAsync(Hub()), check),
+            Is.EqualTo(expected));
     }
 
     [Test]
@@ -146,7 +148,8 @@ public sealed class DoctorTests : IAsyncDisposable
     [TestCase(3, "ok", "this clock is ahead by 3 minutes")]
     [TestCase(-20, "warn FA-7099", "this clock is behind by 20 minutes")]
     [TestCase(90, "fail FA-7099", "this clock is ahead by 90 minutes")]
-    public async Task A_hospital_is_told_by_how_much_its_clock_is_off_the_hubs(int minutes, string expected, string what)
+    public async Task A_hospital_is_told_by_how_much_its_clock_is_off_the_hubs(int minutes, string expected,
+        string what)
     {
         await _federation.StartHub("");
 
@@ -199,7 +202,8 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.That(well.Health, Is.EqualTo(Health.Ok), well.What);
         Assert.That(well.What, Does.StartWith("PostgreSQL ").And.EndWith("database 'hub', every commit is flushed"));
         Assert.That(Code(await Examine(file), "clock against the database's"), Is.EqualTo("ok"));
-        Assert.That(Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), HospitalTrainers.Load).ExamineAsync(file),
+        Assert.That(
+            Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), HospitalTrainers.Load).ExamineAsync(file),
             "clock against the database's"), Is.EqualTo("fail FA-7099"));
         Assert.That(Code(await Examine(_federation.WriteHub("", server.Section("none"))), "journal"),
             Is.EqualTo("fail FA-7132"));

@@ -68,7 +68,8 @@ public sealed class JobSchedulerTests : ActorTest
         await ExpectTerminatedAsync(coordinator);
 
         Assert.That(
-            Ask<JobProtocol.JobRecords>(new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
+            Ask<JobProtocol.JobRecords>(
+                new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted())).Committed,
             Is.Empty);
 
         var reader = LastSender;
@@ -145,7 +146,8 @@ public sealed class JobSchedulerTests : ActorTest
 
     private void Accepted(object command) => Assert.That(Ask<SchedulerProtocol.Accepted>(command).WasNew, Is.True);
 
-    private ImmutableArray<SchedulerProtocol.JobView> Jobs() => Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs;
+    private ImmutableArray<SchedulerProtocol.JobView> Jobs() =>
+        Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs;
 
     private IEnumerable<JobStage> Stages() => Jobs().Select(job => job.Stage);
 

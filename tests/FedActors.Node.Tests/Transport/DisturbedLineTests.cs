@@ -14,8 +14,8 @@ using FedActors.Simulation.Federation;
 namespace FedActors.Node.Tests.Transport;
 
 /// <summary>
-/// A whole job between a hub and its hospitals, over connections that lose questions, repeat them and lose their answers.
-/// Only the test moves the time.
+/// A whole job between a hub and its hospitals, over connections that lose questions, repeat them and lose their
+/// answers. Only the test moves the time.
 /// </summary>
 // Time does not wait for the journal, so a slow recovery must not time out.
 [Category("Slow")]
@@ -49,7 +49,8 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         var models = new ModelCaches();
         gateway.Tell(new HospitalGateway.Open(hospitals, models, Digest.Of("hub"u8), Epoch: 0));
         var hub = new HubServices(
-            hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), models, Clock, consortium.Hub, Plans.OnlyTraining);
+            hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), models, Clock, consortium.Hub,
+            Plans.OnlyTraining);
         var actors = new List<IActorRef> { Sys.ActorOf(Coordinator.Props(hub, "coordinator"), "coordinator"), gateway };
         var lines = new List<LocalHub>();
         var disturbed = new int[3];
@@ -77,7 +78,8 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         Assert.That(((JobProtocol.JobFinished)told[^1]).Model, Is.EqualTo(await UndisturbedAsync(plan, sites)));
         Assert.That(Directory.GetFiles(_folder, "*.masked", SearchOption.AllDirectories),
             Has.Length.LessThanOrEqualTo(sites.Length), "Only the masked files of the last round may remain.");
-        TestContext.Progress.WriteLine($"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");
+        TestContext.Progress.WriteLine(
+            $"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");
         Assert.That(disturbed, Has.Some.Positive, "Not everything was disturbed.");
     }
 

@@ -88,7 +88,8 @@ public sealed class FileTransferTests : ActorTest
         Assert.That(ExpectMsg<MaskedChunk>(TimeSpan.FromSeconds(60)).Index, Is.Zero);
         Assert.That(ExpectMsg<MaskedChunk>().Index, Is.EqualTo(1));
         ExpectNoMsg(TimeSpan.FromMilliseconds(100));
-        Assert.That(_files.Request(Berlin, request with { FromOffset = 2 * ChunkSize, Credit = 1 }, TestActor), Is.False);
+        Assert.That(_files.Request(Berlin, request with { FromOffset = 2 * ChunkSize, Credit = 1 }, TestActor),
+            Is.False);
         Assert.That(ExpectMsg<MaskedChunk>().Index, Is.EqualTo(2));
         await stop.CancelAsync();
         Assert.That(async () => await sending, Throws.InstanceOf<OperationCanceledException>());
@@ -192,7 +193,8 @@ public sealed class FileTransferTests : ActorTest
     private static Func<long, CancellationToken, Task<ByteString>> PieceOf(byte[] update) => (offset, _) =>
         Task.FromResult(new ByteString(update.AsSpan((int)offset, Math.Min(ChunkSize, update.Length - (int)offset))));
 
-    /// <summary>Requests an update piece by piece, and passes it to the test. Parent: the test. Children: none.</summary>
+    /// <summary>Requests an update piece by piece, and passes it to the test. Parent: the test. Children: none.
+    /// </summary>
     private sealed class Aggregator : ReceiveActor
     {
         public Aggregator(HospitalFiles files, RoundProtocol.UploadRequested request, IActorRef test)

@@ -114,13 +114,16 @@ public sealed class HospitalPortTests : ActorTest
     [TestCase("POST /v1/messages", "Content-Length: 9000000", "", "413")]
     [TestCase("GET /v1/files/../../etc/passwd", "", "", "404")]
     [TestCase("GET /v1/files/abc", "", "", "404")]
-    [TestCase("PUT /v1/files/0000000000000000000000000000000000000000000000000000000000000000", "Content-Length: 0", "", "400")]
-    [TestCase("PUT /v1/files/0000000000000000000000000000000000000000000000000000000000000000?from=0", "Content-Length: 0", "",
+    [TestCase("PUT /v1/files/0000000000000000000000000000000000000000000000000000000000000000", "Content-Length: 0", "",
+        "400")]
+    [TestCase("PUT /v1/files/0000000000000000000000000000000000000000000000000000000000000000?from=0",
+        "Content-Length: 0", "",
         "404")]
     [TestCase("GET /livez", "", "", "404")]
     [TestCase("GET /metrics", "", "", "404")]
     [TestCase("GET /fed/job/list", "", "", "404")]
-    public async Task A_request_that_makes_no_sense_is_refused(string request, string headers, string body, string status)
+    public async Task A_request_that_makes_no_sense_is_refused(string request, string headers, string body,
+        string status)
     {
         // The hub can end the connection after such a request.
         IgnoreMessages(message => message is HospitalGateway.Disconnected);
@@ -162,7 +165,8 @@ public sealed class HospitalPortTests : ActorTest
         AcceptNextFile();
 
         Assert.That((await ReadAll(reading)).Length, Is.LessThan(model.Bytes / 2));
-        Assert.That(await Ask(waiting, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
+        Assert.That(await Ask(waiting, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"),
+            Does.StartWith("HTTP/1.1 403"));
     }
 
     [Test]
@@ -207,7 +211,8 @@ public sealed class HospitalPortTests : ActorTest
             try
             {
                 await client.AskAsync(
-                    new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(20), CancellationToken.None);
+                    new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(20),
+                    CancellationToken.None);
                 return "";
             }
             catch (HubException refused)

@@ -82,7 +82,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         await _hub.Answer<Posted>(posted => new Broken(posted.Messages[0].Session));
 
-        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("does not accept"), Patience);
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("does not accept"),
+            Patience);
         await Received(_connection);
         var next = _hub.Next<Hello>();
         Assert.That(next.IsCompleted, Is.False);
@@ -119,7 +120,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
-        (await _hub.Asked()).Reply.SetException(new HubException(new Fault(RuntimeFaults.ProxyLoginNeeded, "Refused.", "", "")));
+        (await _hub.Asked()).Reply.SetException(
+            new HubException(new Fault(RuntimeFaults.ProxyLoginNeeded, "Refused.", "", "")));
 
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("Refused."), Patience);
         await Received(_connection);
@@ -316,10 +318,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
     /// <summary>Lets the test answer each question.</summary>
     private sealed class PlayedHub : IHubClient
     {
-        private readonly Channel<(SessionProtocol.IQuestion Question, TaskCompletionSource<IWireMessage> Reply)> _asked =
+        private readonly Channel<(SessionProtocol.IQuestion Question,
+            TaskCompletionSource<IWireMessage> Reply)> _asked =
             Channel.CreateUnbounded<(SessionProtocol.IQuestion, TaskCompletionSource<IWireMessage>)>();
 
-        public Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+        public Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience,
+            CancellationToken stop)
         {
             var reply = new TaskCompletionSource<IWireMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
             _asked.Writer.TryWrite((question, reply));

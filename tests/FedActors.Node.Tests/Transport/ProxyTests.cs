@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Hospital.Connection;
-using FedActors.Node.Hosting;
 using FedActors.Hub.Scheduling;
+using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
@@ -158,7 +158,8 @@ public sealed class ProxyTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, NodeHost hub, string name = "small")
     {
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(120));
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromSeconds(120));
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf(name), Is.EqualTo(await SmallFederation.Simulated(job)));
     }

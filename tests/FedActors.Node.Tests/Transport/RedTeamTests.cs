@@ -1,4 +1,3 @@
-using FedActors.Hub.Tests.Cluster;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -8,6 +7,7 @@ using Akka.Actor;
 using Akka.Dispatch.SysMsg;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Scheduling;
+using FedActors.Hub.Tests.Cluster;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -125,7 +125,8 @@ public sealed class RedTeamTests : IAsyncDisposable
         // Repeat all attacks in a loop while the federation trains.
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(90));
+        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
+            TimeSpan.FromSeconds(90));
         await using (var inside = Attack())
         {
             do
@@ -154,7 +155,8 @@ public sealed class RedTeamTests : IAsyncDisposable
         yield return ("a message signed by the wrong hospital", attacker =>
         {
             using var key = SiteKey.Own(ECDsa.Create(ECCurve.NamedCurves.nistP256));
-            var forger = new SessionEndpoint(madrid.Sent[0].Session, Madrid, isHospital: true, key, key.Public, 1 << 20);
+            var forger = new SessionEndpoint(madrid.Sent[0].Session, Madrid, isHospital: true, key, key.Public,
+                1 << 20);
             IWireMessage[] forged =
                 [new SessionProtocol.Attach(default), Declined(Madrid), new SessionProtocol.Pulse(long.MaxValue)];
             foreach (var message in forged)

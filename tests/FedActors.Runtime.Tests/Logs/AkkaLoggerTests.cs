@@ -66,7 +66,8 @@ public sealed class AkkaLoggerTests
         var log = new BusLogging(system.EventStream, "scheduler", typeof(MembersWatch), system.Settings.LogFormatter);
         system.EventStream.Subscribe(logger, typeof(LogEvent));
 
-        log.Warning(new IOException("The disk\nis \"full\"."), "Round {Round} of {Job} has loss {Loss} and noise {Noise}",
+        log.Warning(new IOException("The disk\nis \"full\"."),
+            "Round {Round} of {Job} has loss {Loss} and noise {Noise}",
             3, "small", double.NaN, 0.5);
         await logger.GracefulStop(TimeSpan.FromSeconds(20));
 

@@ -37,7 +37,8 @@ public sealed class SessionEndpointTests
                 var pieces = from.Seal(index, "kind", message);
                 var steps = pieces.Select(to.Open).ToArray();
                 Assert.That(steps[..^1], Is.All.InstanceOf<SessionStep.Known>());
-                Assert.That(steps[^1] is SessionStep.Whole whole && whole.Conversation == index && whole.Manifest == "kind"
+                Assert.That(
+                    steps[^1] is SessionStep.Whole whole && whole.Conversation == index && whole.Manifest == "kind"
                     && whole.Bytes.SequenceEqual(message));
             }
             Assert.That(to.Heard, Is.EqualTo(from.Sent));
@@ -85,7 +86,8 @@ public sealed class SessionEndpointTests
     [Test]
     public void A_piece_signed_by_another_hospital_of_the_federation_is_refused()
     {
-        var forged = new SessionEndpoint(Session, Berlin, isHospital: true, Keys[1], Keys[2].Public, Cap).Seal(1, "kind", [1])
+        var forged = new SessionEndpoint(Session, Berlin, isHospital: true, Keys[1], Keys[2].Public, Cap)
+            .Seal(1, "kind", [1])
             .Single();
 
         Assert.That(_hub.Open(forged), Is.InstanceOf<SessionStep.Refused>());
@@ -103,7 +105,8 @@ public sealed class SessionEndpointTests
 
         Assert.That(new SessionEndpoint(next, Berlin, false, Keys[2], Keys[0].Public, Cap).Open(old),
             Is.InstanceOf<SessionStep.Refused>());
-        Assert.That(new SessionEndpoint(next, Berlin, false, Keys[2], Keys[0].Public, Cap).Open(old with { Session = next }),
+        Assert.That(
+            new SessionEndpoint(next, Berlin, false, Keys[2], Keys[0].Public, Cap).Open(old with { Session = next }),
             Is.InstanceOf<SessionStep.Refused>());
     }
 
@@ -111,7 +114,8 @@ public sealed class SessionEndpointTests
     public void A_message_above_the_cap_breaks_the_session_before_it_is_kept()
     {
         var small =
-            new SessionEndpoint(Session, Berlin, isHospital: false, Keys[2], Keys[0].Public, cap: SessionProtocol.PieceBytes);
+            new SessionEndpoint(Session, Berlin, isHospital: false, Keys[2], Keys[0].Public,
+                cap: SessionProtocol.PieceBytes);
         var steps = _hospital.Seal(1, "kind", Message(SessionProtocol.PieceBytes + 1)).Select(small.Open).ToArray();
 
         Assert.That(steps[1], Is.InstanceOf<SessionStep.Broken>());

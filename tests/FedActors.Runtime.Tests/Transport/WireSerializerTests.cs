@@ -18,7 +18,8 @@ public sealed class WireSerializerTests : ActorTest
     // All other messages travel in an envelope, whose signature is checked before the message is read.
     private static readonly string[] Bare =
     [
-        "hello/1", "challenge/1", "posted/1", "heard/1", "mail-wanted/1", "mail/1", "broken/1", "not-leading/1", "envelope/1", "pulse/1",
+        "hello/1", "challenge/1", "posted/1", "heard/1", "mail-wanted/1", "mail/1", "broken/1", "not-leading/1",
+            "envelope/1", "pulse/1",
         "version-refused/1",
     ];
 
