@@ -15,7 +15,8 @@ namespace FedActors.Analyses.Tests;
 public sealed class HandWrittenJobTests
 {
     private static readonly SmallJob Honest = Plans.Small(features: 2)
-        .Declare(new DeclaredColumn("stage", ColumnType.Category) { Values = ["a", "b", "c"] });
+        .Declare(new DeclaredColumn("stage", ColumnType.Category) { Values = ["a", "b", "c"] })
+        .Declare(new DeclaredColumn("z", ColumnType.Boolean));
 
     private static readonly SmallJob Open = Honest with
     {
@@ -61,6 +62,7 @@ public sealed class HandWrittenJobTests
     [TestCase("target", """{"column":"stage","classes":["a","b","c","rare"]}""", "FA-2005 job.target")]
     [TestCase("target", """{"column":"stage","classes":["a","b","c"]}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{"column":"stage"}""", "FA-2005 job.target")]
+    [TestCase("target", """{"labels":["y","z"]}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{}""", "FA-1006 job.target")]
     [TestCase("evaluation", """{"held-out":1}""", "FA-1005 job.evaluation.held-out")]
     [TestCase("evaluation", """{"minimum-patients":0}""", "FA-1005 job.evaluation.minimum-patients")]
@@ -104,6 +106,13 @@ public sealed class HandWrittenJobTests
                 Dictionary = Honest.Settings.Dictionary.Add(SettingsJson.Read<DeclaredColumn>(entry)),
             },
         }), Is.EqualTo(fault));
+
+    [TestCase("validate", """{"target":"y","prediction":"plogis(x0)"}""")]
+    [TestCase("regression", """{"family":"gaussian","formula":"x0 ~ x1"}""")]
+    [TestCase("describe", "{}")]
+    public void Only_a_training_starts_from_an_earlier_job(string analysis, string own) =>
+        Assert.That(FindFault(analysis, own, Honest.StartingFrom("earlier").Terms),
+            Is.EqualTo("FA-1008 job.start-from"));
 
     [Test]
     public void A_job_inherits_the_scales_of_the_earlier_model()
@@ -154,8 +163,9 @@ public sealed class HandWrittenJobTests
         var description = Honest.Bind().Describe();
         description[key] = JsonNode.Parse(value);
         var own = new ValidateSettings { Model = new() { Description = description.ToJsonString() } };
+        var terms = Honest.WithWeights(Weights).Terms;
 
-        Assert.That(FindFault(ValidateKind.Key, SettingsJson.Write(own), Weights), Is.EqualTo(fault));
+        Assert.That(FindFault(ValidateKind.Key, SettingsJson.Write(own), terms), Is.EqualTo(fault));
     }
 
     private static string Decide(Func<InputPlan, InputPlan> changeNumber)
@@ -173,10 +183,10 @@ public sealed class HandWrittenJobTests
 
     private static string Name(Fault fault) => $"{fault.Code} {fault.Where}";
 
-    private static string? FindFault(string analysis, string own, Digest? weights = null)
+    private static string? FindFault(string analysis, string own, JobTerms? terms = null)
     {
         var settings = Honest.Settings with { Analysis = analysis, Own = JsonElement.Parse(own) };
-        var job = new JobContext(Honest.Terms with { Weights = weights }, settings).Compile();
+        var job = new JobContext(terms ?? Honest.Terms, settings).Compile();
         try
         {
             AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create);

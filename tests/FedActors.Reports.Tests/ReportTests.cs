@@ -125,15 +125,14 @@ public sealed class ReportTests
     }
 
     [Test]
-    public void The_page_explains_in_plain_words_whether_secure_aggregation_was_on()
+    public void The_page_explains_in_plain_words_whether_the_updates_were_masked()
     {
         Assert.That(PageText.Read(Page),
             Does.Contain("over at least 4 hospitals").And.Contain("the help of up to 3 hospitals").And.Contain(
                 "can lose up to 1 hospital "));
         var off = MadeUpRun.Result with { SecureAggregation = new SecureAggregationSummary(false, 0, 32, 0, 0) };
         var text = PageText.Read(Render(off));
-        Assert.That(text,
-            Does.Contain("Secure aggregation was off. The coordinator could read the update of every hospital"));
+        Assert.That(text, Does.Contain("This simulation left out the masks"));
         Assert.That(text, Does.Not.Contain("masked change").And.Not.Contain("Only the hospital itself"));
     }
 

@@ -1,5 +1,4 @@
 using FedActors.Analyses.Export;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;

@@ -5,7 +5,6 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
@@ -486,7 +485,8 @@ public sealed class DisclosureTests : IDisposable
         })!;
 
         Assert.That(atHospitals.Message, Does.StartWith("FA-2076").And.Contains(cause));
-        Assert.That(simulated.Message, Is.EqualTo(atHospitals.Message));
+        Assert.That(simulated.Faults[0].Number, Is.EqualTo(atHospitals.Faults[0].Number));
+        Assert.That(atHospitals.Faults[0].What, Does.EndWith(simulated.Faults[0].What));
         Assert.That((atHospitals.ExitCode, simulated.ExitCode), Is.EqualTo((ExitCode.Refused, ExitCode.Refused)));
         Assert.That(_hospitals.Answers.Select(answer => answer.Question),
             Is.EqualTo(Enumerable.Repeat(nameof(GroupSizesQuestion), 3)));

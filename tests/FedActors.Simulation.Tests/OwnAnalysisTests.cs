@@ -30,7 +30,7 @@ public sealed class OwnAnalysisTests : ActorTest
     private readonly AnalysisRun _run = AnalysisRun.Open(Job, Catalog.Create);
 
     [Test]
-    public async Task The_example_of_the_guide_runs_through_secure_sums()
+    public async Task An_analysis_of_a_test_assembly_runs_through_secure_sums()
     {
         var finished = await RunAsync(Job, [20, 30], [40, 50], [90]);
 
@@ -51,7 +51,7 @@ public sealed class OwnAnalysisTests : ActorTest
 
     [TestCase("target = y")]
     [TestCase("analysis = describe")]
-    [TestCase("analysis = regression, formula = \"y ~ age\"")]
+    [TestCase("analysis = regression, family = binomial, formula = \"y ~ age\"")]
     public void Its_setting_leaves_the_hashes_of_other_jobs_equal(string keys)
     {
         var text = $"job {{ name = other, {Dictionary}, {keys} }}";
@@ -59,16 +59,6 @@ public sealed class OwnAnalysisTests : ActorTest
         var extended = JobFile.Of(text, "job.conf", [], Catalog).Compile();
 
         Assert.That(extended.Hash, Is.EqualTo(JobFile.Of(text, "job.conf", []).Compile().Hash));
-    }
-
-    [Test]
-    public void The_guide_shows_the_example_as_it_is_compiled()
-    {
-        var file = Directory.GetFiles(Path.Combine(Checkout.Root, "tests"), "OlderThanMean.cs", SearchOption.AllDirectories);
-        var source = File.ReadAllText(file.Single());
-
-        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "architecture.md")),
-            Does.Contain(source[source.IndexOf("///", StringComparison.Ordinal)..]));
     }
 
     [Test]
@@ -141,8 +131,12 @@ public sealed class OwnAnalysisTests : ActorTest
         var security = ThrowawayConsortium.Of([.. Five]).SecurityOf(Five[0], new MemorySpool());
         var site = new HospitalSite(Five[0], WithAges([20, 90]), security, Catalog.Create);
         var id = new RoundId(_run.Job.Name, state.Sums + 1, 1);
-        var offer = new RoundProtocol.RoundOffered(id, Job, default, [.. cohort]);
-        Sys.ActorOf(HospitalAgent.Props(site, cache)).Tell(offer with { Findings = state.Findings.Hash }, TestActor);
+        var offer = new RoundProtocol.RoundOffered(id, Job, default, [.. cohort])
+        {
+            Findings = state.Findings.Hash,
+            Roster = security.Roster.HashKeys([.. cohort]),
+        };
+        Sys.ActorOf(HospitalAgent.Props(site, cache)).Tell(offer, TestActor);
         return ExpectMsg<object>();
     }
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Simulation.Patients;
@@ -177,11 +176,12 @@ public sealed class OwnTablesTests
     [Test]
     public void A_hospital_without_outcomes_or_with_its_own_codes_for_them_is_named()
     {
-        SimulationOptions Job(string atOne) => MadeUp($"if(range % 3 = 1, {atOne}, range % 2) AS died, range % 47 AS age");
+        SimulationOptions Job(string atOne) =>
+            MadeUp($"if(range % 4 = 1, {atOne}, range // 4 % 2) AS died, range % 47 AS age", hospitals: 4);
         Assert.That(Describe(Job("0")).Notes, Has.Some.Match("^h1: .*'died' is constant"));
-        Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("300 at h1"));
-        Assert.That(Describe(Job("NULL")).Shown.Hospitals, Is.EqualTo(2));
-        Assert.That(() => SimulatedJob.Load(Job("1 + range % 2"), default),
+        Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("225 at h1"));
+        Assert.That(Describe(Job("NULL")).Shown.Hospitals, Is.EqualTo(3));
+        Assert.That(() => SimulatedJob.Load(Job("1 + range // 4 % 2"), default),
             Throws.TypeOf<FaultException>().With.Message.Match(@"such a value: \d+ at h1\."));
     }
 
@@ -265,12 +265,12 @@ public sealed class OwnTablesTests
             Does.Contain("higher risk").And.Not.Contain("middle third"));
     }
 
-    private SimulationOptions MadeUp(string columns, string patient = "range")
+    private SimulationOptions MadeUp(string columns, string patient = "range", int hospitals = 3)
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"), $$"""
             job {
               name = wards, target = died
-              data.query = "SELECT 'h' || range % 3 AS hospital, {{patient}} AS patient, {{columns}} FROM range(900)"
+              data.query = "SELECT 'h' || range % {{hospitals}} AS hospital, {{patient}} AS patient, {{columns}} FROM range(900)"
             }
             """);
         return new SimulationOptions(Path.Combine(_folder, "job.conf"), null, Path.Combine(_folder, "out"), [], Fresh: false);

@@ -18,7 +18,7 @@ namespace FedActors.Core.Noise;
 public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource random)
 {
     /// <summary>The grid of the released sums.</summary>
-    public NoisyGrid Grid { get; init; } = noise.ChooseGrid(hospitals);
+    public NoisyGrid Grid { get => field ??= noise.ChooseGrid(hospitals); init; }
 
     /// <summary>The exception that a sum has caused; null if none did. The hospital then releases only noise.</summary>
     public Exception? Cause { get; private set; }

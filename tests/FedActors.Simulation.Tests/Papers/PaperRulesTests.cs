@@ -63,9 +63,9 @@ public sealed class PaperRulesTests
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w, weights-are = sampling, errors = model", "robust")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", ties = efron", "only a Cox model")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", frith = on", "Did you mean 'firth'?")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", inputs = [age]", "not a key of this analysis")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", training.l2 = 1", "has no effect")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", model.kind = mlp", "has no effect")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", inputs = [age]", "'inputs' is not a key of")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", training.l2 = 1", "'training' is not a key of")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", model.kind = mlp", "'model' is not a key of")]
     [TestCase(
         $"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ age\", errors = model", "robust")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(2 * treated)\"",
@@ -79,7 +79,7 @@ public sealed class PaperRulesTests
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sbp\"", "a category is needed")]
     [TestCase("analysis = validate, target = sick, prediction = age", "not between 0 and 1")]
     [TestCase("analysis = validate, model.from = nowhere", "holds no result")]
-    [TestCase("analysis = regresion", "not a known analysis")]
+    [TestCase("analysis = regresion", "Did you mean 'regression'?")]
     public void A_job_that_would_mislead_is_refused_with_its_cause(string keys, string cause) =>
         Assert.That(() => Paper.RunAsync(keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));
 
