@@ -19,6 +19,10 @@ public abstract class AnalysisKind
     /// of the job file. A property that is such a record itself is a section.</summary>
     public abstract Type SettingsType { get; }
 
+    /// <summary>The job's own settings, as a record of <see cref="SettingsType"/>.</summary>
+    /// <exception cref="FaultException">The settings are unknown or out of range.</exception>
+    public abstract object ReadOwnSettings(JobContext job);
+
     /// <summary>Reads the job's own settings, and builds the analysis.</summary>
     /// <exception cref="FaultException">The settings are unknown, out of range, or do not fit together.</exception>
     public abstract IAnalysis Create(JobContext job);
@@ -36,6 +40,8 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     /// <summary>The job's own settings, within their ranges.</summary>
     /// <inheritdoc cref="SettingsJson.Read" path="/exception"/>
     public TSettings ReadSettings(JobContext job) => SettingsJson.Read<TSettings>(job.Settings.Own.GetRawText());
+
+    public sealed override object ReadOwnSettings(JobContext job) => ReadSettings(job);
 
     public sealed override IAnalysis Create(JobContext job)
     {
