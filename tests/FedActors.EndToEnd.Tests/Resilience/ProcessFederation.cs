@@ -82,7 +82,7 @@ public sealed class ProcessFederation(
         foreach (var site in hospitals ?? Hospitals)
         {
             if (hasLedgers)
-                _files.WritePolicy(site, "modes = [patient-local], secure-aggregation-required = off");
+                _files.WritePolicy(site, "modes = [patient-local]");
             _nodes[site] = _files.WriteHospital(site, StorageOf(site), keys);
         }
     }
