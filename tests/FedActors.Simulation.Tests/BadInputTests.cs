@@ -65,8 +65,8 @@ public sealed class BadInputTests
         {
             Settings = ["job.model.kind=mlp", "job.model.hidden=[16,0]"],
         },
-        ["a strategy that needs what the job forbids"] =
-            new("FA-1050", "job.training.algorithm") { Settings = ["job.training.algorithm=median"] },
+        ["a strategy that was removed"] =
+            new("FA-1007", "job.training.algorithm") { Settings = ["job.training.algorithm=median"] },
     };
 
     private static readonly string[] Names = [.. Inputs.Keys];

@@ -193,7 +193,7 @@ public sealed class ProgramMetricsTests
         Assert.That(refusal!.Message, Does.Contain("FA-4054").And.Contain(reason));
     }
 
-    [TestCase("evaluation.metric = dice", "metrics { dice {")]
+    [TestCase("evaluation.metric = dice", "declare it in evaluation.metrics")]
     [TestCase("evaluation.metric = auroc", "without a target")]
     [TestCase("evaluation.keep = best", "needs a metric")]
     [TestCase(Dice + "evaluation.keep = best, cohort.fraction = 0.9", "on the same patients")]
