@@ -151,6 +151,7 @@ public sealed class HandWrittenJobTests
     [TestCase("target", """{"column":"y","time":"x0","kind":"binary"}""", "FA-1006 job.target")]
     [TestCase("target", """{"column":"y","kind":"real","centre":1,"scale":1}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{"column":"y","kind":"class","classes":["a",null]}""", "FA-4008 job.model.from")]
+    [TestCase("target", """{"kind":"labels","classes":["y","z"]}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{"column":"y","kind":9}""", "FA-4008 job.model.from")]
     [TestCase("columns", """[{"column":"x0","kind":9}]""", "FA-4008 job.model.from")]
     [TestCase("columns", """[{"column":"x0","kind":"number"}]""", "FA-4008 job.model.from")]

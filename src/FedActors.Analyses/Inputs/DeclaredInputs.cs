@@ -137,7 +137,8 @@ public static class DeclaredInputs
 
     private static TargetPlan BindTarget(TargetPlan target, DataDictionary dictionary, string where)
     {
-        if (target.Columns.IsEmpty)
+        // Only a program learns several labels. ModelRules refuses them for every other model.
+        if (target.Columns.IsEmpty || target.Kind == OutcomeKind.Labels)
             return target;
         foreach (var time in target.Columns.Remove(target.Name))
             RequireNumber(dictionary.Find(time)!, where);
