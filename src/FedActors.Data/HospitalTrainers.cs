@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Data.Processes;
@@ -26,9 +25,6 @@ public sealed class HospitalTrainers : IAsyncDisposable
             program => program.Name, program => new MeetingFolder(program.Meets, clock, settings));
         _sweep = new WorkFolderSweep(settings, Jobs, [.. _meetings.Values], clock);
     }
-
-    /// <summary>For nodes whose patients are in tables.</summary>
-    public static TrainerKind Kind { get; } = new(Load, AnalysisCatalog.BuiltIn.Create, ProgramFiles.DigestOf);
 
     internal bool HasPrograms => !_settings.All.IsEmpty;
 

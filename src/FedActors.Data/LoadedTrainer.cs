@@ -27,12 +27,6 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
 /// <param name="Faults">Why the dataset gives no snapshot now; empty if it gives one.</param>
 public sealed record CheckedDataset(string Name, int Trained, int HeldOut, ImmutableArray<Fault> Faults);
 
-/// <summary>What the program of a node adds to the federation, which itself only adds vectors.</summary>
-/// <param name="Open">Opens a hospital's patients.</param>
-/// <param name="Analyses">Builds the analysis of a job.</param>
-/// <param name="VersionOf">The SHA-256 that identifies the files of a hospital's own program.</param>
-public sealed record TrainerKind(TrainerFactory Open, AnalysisFactory Analyses, Func<TrainerProgram, Digest> VersionOf);
-
 /// <summary>Opens a hospital's trainer. The program that hosts the node chooses the trainer.</summary>
 /// <param name="programs">The hospital's own programs, which train what the job asks them for.</param>
 /// <param name="holdoutKey">Decides which patients are held out.</param>

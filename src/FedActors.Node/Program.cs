@@ -32,7 +32,7 @@ root.SetAction(async parsed =>
     try
     {
         var plan = NodeFile.Read(parsed.GetValue(config)!, format => log = format);
-        await NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Kind, stop);
+        await NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Load, stop);
         return (int)ExitCode.Done;
     }
     catch (FaultException refused)

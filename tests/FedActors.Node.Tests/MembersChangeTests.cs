@@ -41,7 +41,7 @@ public sealed class MembersChangeTests
         Assert.That(policy.Updates!.AllowsTrainingWithoutNoise, Is.False, "a new hospital refuses such training");
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
-        var rome = NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Kind, stop.Token);
+        var rome = NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Load, stop.Token);
         var attached = LogLine.Of(hub.System, "rome is attached");
         office.Federation.Admit(hub.Operators!.Requests!.List(), TimeSpan.FromDays(90));
         office.Renew("berlin", TimeSpan.FromDays(200));

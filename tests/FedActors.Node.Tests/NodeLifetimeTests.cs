@@ -20,14 +20,11 @@ public sealed class NodeLifetimeTests
         var plan = NodeFile.Read(federation.WriteHospital("berlin"));
         using var stop = new CancellationTokenSource();
         var query = new TaskCompletionSource();
-        var trainers = HospitalTrainers.Kind with
+        TrainerFactory trainers = (_, _, _, _) =>
         {
-            Open = (_, _, _, _) =>
-            {
-                stop.Cancel();
-                query.Task.Wait();
-                return null!;
-            },
+            stop.Cancel();
+            query.Task.Wait();
+            return null!;
         };
 
         await Task.Run(() => NodeHost.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Patience);

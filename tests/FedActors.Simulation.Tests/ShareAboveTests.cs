@@ -20,7 +20,8 @@ public sealed class ShareAboveTests
     {
         var text = $"job {{ name = old, analysis = share-above, column = age, dictionary.age.type = number\n{keys} }}";
         var job = JobFile.Of(text, "job.conf", [], Catalog).Compile();
-        var hospitals = MadeUpStudy.NameHospitals(4).Index().ToDictionary(one => one.Item, one => CreatePatients(one.Index));
+        var hospitals = MadeUpStudy.NameHospitals(4).Index()
+            .ToDictionary(one => one.Item, IHospitalData (one) => CreatePatients(one.Index));
 
         var done = await InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
 
@@ -37,7 +38,7 @@ public sealed class ShareAboveTests
     }
 
     // Together, the four hospitals have one patient of each age from 0 to 99.
-    private static IHospitalData CreatePatients(int hospital)
+    private static JobPatients CreatePatients(int hospital)
     {
         int[] rows = [.. Enumerable.Range(0, 25)];
         var table = new Table([new Column("age", [.. rows.Select(row => 4.0 * row + hospital)])], rows.Length);

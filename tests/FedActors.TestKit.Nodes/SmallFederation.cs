@@ -294,7 +294,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public static async Task<NodeHost> StartNode(NodePlan plan, TimeProvider? clock = null)
     {
         var log = new NodeHistory();
-        var node = await NodeHost.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Kind, log);
+        var node = await NodeHost.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Load, log);
         log.AttachTo(node);
         return node;
     }

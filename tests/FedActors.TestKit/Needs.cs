@@ -15,9 +15,7 @@ public static class Needs
     /// <summary>The test mounts a file system or creates a network.</summary>
     public const string Root = "NeedsRoot";
 
-    /// <summary>
-    /// The test drives Chromium. Both steps run it, and the first one skips it if there is no browser.
-    /// </summary>
+    /// <summary>The test drives Chromium.</summary>
     public const string Browser = "Browser";
 
     /// <summary>Debian's Python. Another Python may come first on the path, and lack NumPy and PyTorch.</summary>
@@ -50,19 +48,14 @@ public static class Needs
             Assert.Fail("Run this test as root.");
     }
 
-    /// <summary>
-    /// The path of Debian's Chromium. Without it, step 1 skips the running test, and step 2 fails it.
-    /// </summary>
+    /// <summary>The path of Debian's Chromium. Fails the running test if it is missing.</summary>
     public static string FindBrowser()
     {
         const string Chromium = "/usr/bin/chromium";
-        const string Missing = $"There is no browser at {Chromium}. Install the package 'chromium'.";
         RequireCategory(Browser);
-        if (File.Exists(Chromium))
-            return Chromium;
-        if (TestContext.Parameters.Get("step") != "2")
-            Assert.Ignore(Missing);
-        throw new AssertionException(Missing);
+        if (!File.Exists(Chromium))
+            Assert.Fail($"There is no browser at {Chromium}. Install the package 'chromium'.");
+        return Chromium;
     }
 
     /// <summary>Skips the running test if the hardware is absent.</summary>

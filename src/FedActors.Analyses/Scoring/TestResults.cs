@@ -21,13 +21,12 @@ public static class TestResults
         public JobResult WithEvaluation(TestedPatients patients) => result.With("evaluation", patients);
     }
 
-    extension(RoundRecord round)
+    /// <summary>The hospitals' own test of the model that the round started from; null if they made none.</summary>
+    public static Metrics? FindTest(this RoundRecord round)
     {
-        /// <summary>The hospitals' own test of the model that the round started from; null if they made none.
-        /// </summary>
-        public Metrics? ByHospitals => round.FindFigure(RoundFigure.ByHospitals) is { } figure
-            ? JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact)
-            : null;
+        if (round.FindFigure(RoundFigure.ByHospitals) is not { } figure)
+            return null;
+        return JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact);
     }
 
     /// <summary>The hospitals' own test, for the record of a round.</summary>

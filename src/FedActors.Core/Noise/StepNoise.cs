@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -163,7 +164,7 @@ public sealed class StepNoise(PrivacyPlan privacy, int dimension, int weightCap)
         return faults.Count > 0 ? faults : CheckGrid(hospitals);
     }
 
-    private IReadOnlyList<Fault> CheckGrid(int hospitals)
+    private ImmutableArray<Fault> CheckGrid(int hospitals)
     {
         const string Fix = "Set job.secure-aggregation.ring-bits = 64, or a smaller weight-cap.";
         try

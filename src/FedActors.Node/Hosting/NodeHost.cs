@@ -38,7 +38,7 @@ public sealed class NodeHost : IAsyncDisposable
     private ActorSystem? _system;
     private bool _hasFailed;
 
-    private NodeHost(NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
+    private NodeHost(NodePlan plan, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
     {
         _plan = plan;
         // Unlike the default builders, this one reads no appsettings.json and no environment variables.
@@ -71,7 +71,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <summary>Runs a node until a signal or <paramref name="stop"/> ends it, even during its start.</summary>
     /// <param name="trainers">The kind of trainers that the node's program knows.</param>
     /// <exception cref="FaultException">The node could not start, or its actors ended by themselves.</exception>
-    public static async Task RunAsync(NodePlan plan, TimeProvider clock, TrainerKind trainers, CancellationToken stop)
+    public static async Task RunAsync(NodePlan plan, TimeProvider clock, TrainerFactory trainers, CancellationToken stop)
     {
         await using var node = new NodeHost(plan, clock, trainers);
         var lifetime = node.Services.GetRequiredService<IHostApplicationLifetime>();
@@ -100,7 +100,7 @@ public sealed class NodeHost : IAsyncDisposable
     /// <param name="listener">Also hears the log, from its first line on.</param>
     /// <exception cref="FaultException">The node would be insecure or could not work. Nothing runs.</exception>
     public static async Task<NodeHost> StartAsync(
-        NodePlan plan, TimeProvider clock, TrainerKind trainers, ILoggerProvider? listener = null)
+        NodePlan plan, TimeProvider clock, TrainerFactory trainers, ILoggerProvider? listener = null)
     {
         var node = new NodeHost(plan, clock, trainers, listener);
         try

@@ -14,7 +14,7 @@ namespace FedActors.Node.Hosting;
 
 /// <summary>Shows a hospital's node to its console.</summary>
 internal sealed class RunningHospital(
-    HospitalRole role, MemberIdentity identity, NodeHealth health, TrainerKind trainers, TimeProvider clock)
+    HospitalRole role, MemberIdentity identity, NodeHealth health, TrainerFactory trainers, TimeProvider clock)
     : IRunningHospital
 {
     public HospitalNode Started => role.Started;
@@ -31,7 +31,7 @@ internal sealed class RunningHospital(
 
     public async Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node)
     {
-        var loaded = HospitalPatients.Load(node, trainers.Open).Loaded;
+        var loaded = HospitalPatients.Load(node, trainers).Loaded;
         await loaded.Data.DisposeAsync();
         return loaded.Datasets;
     }
@@ -39,5 +39,5 @@ internal sealed class RunningHospital(
     public Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancel) => health.CheckAsync(cancel);
 
     public async Task<IReadOnlyList<Finding>> ExamineAsync() =>
-        await new Doctor(clock, trainers.Open).ExamineAsync(Started.File);
+        await new Doctor(clock, trainers).ExamineAsync(Started.File);
 }

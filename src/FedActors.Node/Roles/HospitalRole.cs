@@ -46,7 +46,7 @@ internal sealed class HospitalRole : IRole
     /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
     /// <exception cref="OperationCanceledException">The node was stopped while it read the patients.</exception>
     public HospitalRole(
-        NodePlan plan, MemberIdentity identity, DataFolder folder, TrainerKind trainers, TimeProvider clock,
+        NodePlan plan, MemberIdentity identity, DataFolder folder, TrainerFactory trainers, TimeProvider clock,
         IHostApplicationLifetime lifetime)
     {
         _plan = plan;
@@ -56,7 +56,7 @@ internal sealed class HospitalRole : IRole
         _clock = clock;
         // The query can take minutes and writes nothing. So a node that must stop does not wait for it.
         var query = Task.Run(
-            () => HospitalPatients.Load(Started, trainers.Open, log: text => _log.Warning("{Text}", text)));
+            () => HospitalPatients.Load(Started, trainers, log: text => _log.Warning("{Text}", text)));
         _patients = query.WaitAsync(lifetime.ApplicationStopping).GetAwaiter().GetResult();
         if (_hospital.Privacy is { } files)
             _firstPolicy = PolicyFile.Read(files.Policy);

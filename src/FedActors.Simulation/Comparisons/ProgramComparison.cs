@@ -140,7 +140,7 @@ internal sealed class ProgramComparison(
         throw new FaultException(fault);
     }
 
-    private Trial? Join(TestedModel model)
+    private static Trial? Join(TestedModel model)
     {
         if (model.Failed.Length > 0)
             return null;

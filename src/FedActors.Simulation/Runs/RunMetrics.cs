@@ -46,7 +46,7 @@ internal static class RunMetrics
         });
         // The record of a round holds the hospitals' evaluation of the previous model.
         var evaluated = records.LastOrDefault(record =>
-            record.ByHospitals is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
+            record.FindTest() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
             plan.Job.ShortName, plan.Job.Terms.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length,
             records.Length, file.Weights.Length,
@@ -67,7 +67,7 @@ internal static class RunMetrics
             PeakMemoryMb(),
             model.Result.KeptRound ?? records.Length,
             StoppedEarly: !plan.IsExactFit && records.Length < plan.LastRound,
-            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.ByHospitals!))
+            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindTest()!))
         {
             Patients = PatientsOf(job, file.Preparation),
             ModelSha256 = model.Result.ModelSha256!,
@@ -90,7 +90,7 @@ internal static class RunMetrics
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
             record.Duration.TotalMilliseconds, $"{record.Model}",
             job.Plan.Noise?.ComputeEpsilon(job.Invited, releases) ?? 0, metrics?.LogLoss ?? double.NaN,
-            record.ByHospitals)
+            record.FindTest())
         {
             MacroAuroc = metrics?.MacroAuroc,
             Rmse = metrics?.Rmse,

@@ -55,6 +55,16 @@ public sealed class TrainingCheckTests
         Assert.That(Of([Rounds([0.69])[0] with { Failed = 1 }])!.Number, Is.EqualTo(TrainingFaults.TrainingRanAway));
 
     [Test]
+    public void A_warning_about_a_failed_program_names_the_program()
+    {
+        var job = Plans.Small().ForProgram("own", "weight 1").Bind();
+
+        var warnings = TrainingCheck.ListWarnings(job, [Rounds([0.69])[0] with { Failed = 1 }]);
+
+        Assert.That(warnings.First().What, Does.Contain("the training program failed"));
+    }
+
+    [Test]
     public void Updates_that_are_shortened_in_most_rounds_while_the_loss_falls_name_the_range_last()
     {
         var falling = Healthy["the breast tumour job"];

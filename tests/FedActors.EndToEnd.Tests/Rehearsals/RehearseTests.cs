@@ -99,6 +99,7 @@ public sealed class RehearseTests
     }
 
     [Test]
+    [Category("Newcomer")]
     public void Statistics_on_real_nodes_equal_those_of_the_simulation()
     {
         using var job = new MadeUpJob("analysis = describe");

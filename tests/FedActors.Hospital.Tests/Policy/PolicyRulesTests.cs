@@ -1,3 +1,5 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -16,144 +18,92 @@ namespace FedActors.Hospital.Tests.Policy;
 
 public sealed class PolicyRulesTests
 {
-    internal static readonly UpdateLimits Updates = new(
+    internal static readonly UpdateLimits Updates = new(new TrainingLimits(
         [Algorithm.FedAvg, Algorithm.FedProx], MinimumRange: 1, MinimumRangePerPath: 0.5, MaximumLearningRate: 3,
         MaximumLocalSteps: 20, MaximumL2PerPatient: 0.1, MaximumProximalMu: 0.5, MinimumBatchSize: 4,
-        MaximumWeights: 100, MinimumWeightCap: 1000)
+        MaximumWeights: 100, MinimumWeightCap: 1000))
     {
         AllowsTrainingWithoutNoise = true,
     };
 
     private static readonly HospitalPolicy Policy = new(
         "ward", WithoutNoise.Refuse, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
-        Lifetime: new PrivacyBudget(4, 1e-5),
-        PerJob: new PrivacyBudget(2, 1e-6), new CompositionRule(null, 0), NominalPatients: 2000, MinimumCohort: 4,
-        MinimumPatients: 500,
-        MinimumNoiseMultiplier: 0.8, MaximumSamplingRate: 0.25, MaximumRounds: 30, MinimumSurvivors: 5,
-        AssumedColluders: 1,
-        SecureAggregationRequired: true)
+        Lifetime: new PrivacyBudget(4, 1e-5), PerJob: new PrivacyBudget(2, 1e-6), new CompositionRule(null, 0),
+        NominalPatients: 2000, MinimumCohort: 4, MinimumPatients: 500, MinimumNoiseMultiplier: 0.8,
+        MaximumSamplingRate: 0.25, MaximumRounds: 30, MinimumSurvivors: 5, AssumedColluders: 1)
     {
         Updates = Updates,
     };
 
-    private static readonly JobPlan Plan = new(
-        "job", 1, Patients: 1000, new ModelPlan(ModelKind.LogisticRegression, ["x"]),
-        new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0),
-        new CohortRules(4, 1, TimeSpan.FromMinutes(1), [], 0, 1),
-        new SecureAggregationPlan(true, 32, 8, 4096, TimeSpan.FromMinutes(1)),
-        new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2), new EvaluationPlan(1, Metric.Auroc));
+    private static readonly HospitalPolicy WithoutNoiseAllowed = Policy with { WithoutNoise = WithoutNoise.AnyHospitals };
+    private static readonly PrivacyPlan Local = new(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2);
+    private static readonly PrivacyPlan Shared = Local with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 5 };
 
-    private static readonly PrivacyPlan Shared = Plan.Privacy with
-    {
-        Mode = PrivacyMode.PatientDistributed,
-        MinimumSurvivors = 5,
-    };
+    private static readonly SmallJob Plan = Plans.Small(features: 1, patients: 1000, minimum: 4, name: "job")
+        .WithTraining(_ => new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0)).With(Local);
+
+    private static readonly SmallJob PlanWithoutNoise = Plan.With(new PrivacyPlan(PrivacyMode.Off));
 
     private static IEnumerable<TestCaseData> Offences() =>
     [
-        new(Policy, Plan with { Privacy = new PrivacyPlan(PrivacyMode.Off) }, "without-noise",
-            PrivacyFaults.ModeNotAllowed),
-        new(Policy with { Modes = [PrivacyMode.PatientDistributed] }, Plan, "modes", PrivacyFaults.ModeNotAllowed),
-        new(Policy, Plan with { Privacy = Plan.Privacy with { Epsilon = 2.01 } }, "epsilon-per-job",
-            HospitalFaults.JobBudgetAbovePolicy),
-        new(Policy, Plan with { Privacy = Plan.Privacy with { Delta = 1.1e-6 } }, "delta-per-job",
-            HospitalFaults.JobBudgetAbovePolicy),
-        new(Policy with { MinimumNoiseMultiplier = 20 }, Plan, "minimum-noise-multiplier",
-            HospitalFaults.NoiseBelowPolicy),
-        new(Policy, Plan with { Privacy = Plan.Privacy with { SamplingRate = 0.26 } }, "maximum-sampling-rate",
-            HospitalFaults.SamplingAbovePolicy),
-        new(Policy, Plan with { Privacy = Plan.Privacy with { Spare = 0.51 } }, "maximum-rounds",
-            HospitalFaults.RoundsAbovePolicy),
-        new(Policy, Plan with { Privacy = Shared with { MinimumSurvivors = 4 } }, "minimum-survivors",
-            HospitalFaults.SurvivorsBelowPolicy),
-        new(Policy, Plan with { Privacy = Shared with { AssumedColluders = 0 } }, "assumed-colluders",
-            HospitalFaults.SurvivorsBelowPolicy),
-        new(Policy, Plan with { Cohort = Plan.Cohort with { Minimum = 3 } }, "minimum-cohort",
-            PrivacyFaults.CohortBelowPolicy),
-        new(Policy, Plan with { DistinctPatients = 499 }, "minimum-patients", HospitalFaults.PatientsBelowPolicy),
-        new(Policy, Plan with { Patients = 499 }, "minimum-patients", HospitalFaults.PatientsBelowPolicy),
-        new(Policy, Plan with { SecureAggregation = Plan.SecureAggregation with { Enabled = false } },
-            "secure-aggregation-required",
-            FaultNumber.SecureSumsRequired),
-        Shaping("algorithms", training => training with { Algorithm = Algorithm.FedAdam }),
-        Shaping("maximum-learning-rate", training => training with { LearningRate = 3.1 }),
-        Shaping("maximum-local-steps", training => training with { LocalSteps = 21, LearningRate = 0.1 }),
-        Shaping("minimum-range-per-path", training => training with { LocalSteps = 17 }),
-        Shaping("maximum-l2-per-patient", training => training with { L2 = 101 }),
-        Shaping("maximum-proximal-mu", training => training with { Algorithm = Algorithm.FedProx, ProximalMu = 0.6 }),
-        new(Policy, Plan with { SecureAggregation = Plan.SecureAggregation with { Range = 0.9 } }, "minimum-range",
-            TrainingFaults.UpdateAgainstPolicy),
-        new(Policy, Plan with { Model = Plan.Model with { Kind = ModelKind.Mlp, Hidden = [34] } }, "maximum-weights",
-            TrainingFaults.UpdateAgainstPolicy),
-        new(Policy, Plan with { Model = Plan.Model with { Kind = ModelKind.Mlp, Hidden = [65536, 65536, 65536] } },
-            "maximum-weights", TrainingFaults.UpdateAgainstPolicy),
+        Break("without-noise", PrivacyFaults.ModeNotAllowed, PlanWithoutNoise),
+        Break("modes", PrivacyFaults.ModeNotAllowed, Plan, Policy with { Modes = [PrivacyMode.PatientDistributed] }),
+        Break("epsilon-per-job", HospitalFaults.JobBudgetAbovePolicy, Plan.With(Local with { Epsilon = 2.01 })),
+        Break("delta-per-job", HospitalFaults.JobBudgetAbovePolicy, Plan.With(Local with { Delta = 1.1e-6 })),
+        Break("minimum-noise-multiplier", HospitalFaults.NoiseBelowPolicy, Plan,
+            Policy with { MinimumNoiseMultiplier = 20 }),
+        Break("maximum-sampling-rate", HospitalFaults.SamplingAbovePolicy, Plan.With(Local with { SamplingRate = 0.26 })),
+        Break("maximum-rounds", HospitalFaults.RoundsAbovePolicy, Plan.With(Local with { Spare = 0.51 })),
+        Break("minimum-survivors", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { MinimumSurvivors = 4 })),
+        Break("assumed-colluders", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { AssumedColluders = 0 })),
+        Break("minimum-cohort", PrivacyFaults.CohortBelowPolicy, Plan.WithCohort(cohort => cohort with { Minimum = 3 })),
+        Break("minimum-patients", HospitalFaults.PatientsBelowPolicy, Plan.WithPatients(499)),
+        Shape("algorithms", training => training with { Algorithm = Algorithm.FedAdam }),
+        Shape("maximum-learning-rate", training => training with { LearningRate = 3.1 }),
+        Shape("maximum-local-steps", training => training with { LocalSteps = 21, LearningRate = 0.1 }),
+        Shape("minimum-range-per-path", training => training with { LocalSteps = 17 }),
+        Shape("maximum-l2-per-patient", training => training with { L2 = 101 }),
+        Shape("maximum-proximal-mu", training => training with { Algorithm = Algorithm.FedProx, ProximalMu = 0.6 }),
+        Break("minimum-range", TrainingFaults.UpdateAgainstPolicy, Plan.WithSums(sums => sums with { Range = 0.9 })),
+        Break("maximum-weights", TrainingFaults.UpdateAgainstPolicy,
+            Plan.WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [34] })),
     ];
-
-    private static TestCaseData Shaping(string rule, Func<TrainingPlan, TrainingPlan> change) =>
-        new(Policy, Plan with { Training = change(Plan.Training) }, rule, TrainingFaults.UpdateAgainstPolicy);
 
     // With noise a batch of a fixed size is refused for another reason.
     [Test]
     public void A_job_without_noise_has_no_smaller_batches_than_the_policy_allows([Values(3, 4)] int size)
     {
-        var plan = Plan with
-        {
-            Privacy = new PrivacyPlan(PrivacyMode.Off),
-            Training = Plan.Training with { BatchSize = size },
-        };
-        Assert.That(
-            Refused(Policy with { WithoutNoise = WithoutNoise.AnyHospitals }, plan).Select(verdict => verdict.Rule),
-            size < 4 ? Is.EqualTo(new[] { "minimum-batch-size" }) : Is.Empty);
+        var plan = PlanWithoutNoise.WithTraining(training => training with { BatchSize = size });
+
+        Assert.That(ListRefused(WithoutNoiseAllowed, plan).Select(verdict => verdict.Rule),
+            size < 4 ? Is.EqualTo((string[])["minimum-batch-size"]) : Is.Empty);
     }
 
     // A hospital evaluates on no more patients than the cap. With a cap of 1, a sum would be about one patient of each.
     [Test]
     public void A_job_without_noise_counts_no_fewer_patients_than_the_policy_allows([Values(1, 999, 1000)] int cap)
     {
-        var plan = Plan with
-        {
-            Privacy = new PrivacyPlan(PrivacyMode.Off),
-            SecureAggregation = Plan.SecureAggregation with { WeightCap = cap },
-        };
-        Assert.That(
-            Refused(Policy with { WithoutNoise = WithoutNoise.AnyHospitals }, plan).Select(verdict => verdict.Rule),
-            cap < 1000 ? Is.EqualTo(new[] { "minimum-weight-cap" }) : Is.Empty);
-    }
+        var plan = PlanWithoutNoise.WithSums(sums => sums with { WeightCap = cap });
 
-    // Two sums over the same hospitals, of which one trained from another state, differ by that hospital's update.
-    [TestCase(WithoutNoise.SameHospitals, true, false)]
-    [TestCase(WithoutNoise.SameHospitals, false, true)]
-    [TestCase(WithoutNoise.AnyHospitals, true, true)]
-    public void With_the_stricter_rule_a_hospital_keeps_no_state_that_the_hub_could_choose(
-        WithoutNoise rule, bool keepsState, bool isAllowed)
-    {
-        var plan = Plan with
-        {
-            Privacy = new PrivacyPlan(PrivacyMode.Off),
-            Training = Plan.Training with { LocalLayers = keepsState ? ["weights"] : [] },
-        };
-
-        Assert.That(Refused(Policy with { WithoutNoise = rule }, plan), isAllowed ? Is.Empty : Has.Length.EqualTo(1));
-        Assert.That(PolicyRules.Check(rule, plan).Refusal, isAllowed ? Is.Null : Is.Not.Null, "without a policy file");
+        Assert.That(ListRefused(WithoutNoiseAllowed, plan).Select(verdict => verdict.Rule),
+            cap < 1000 ? Is.EqualTo((string[])["minimum-weight-cap"]) : Is.Empty);
     }
 
     [Test]
     public void A_job_that_keeps_every_rule_may_run()
     {
-        Assert.That(Refused(Policy, Plan), Is.Empty);
-        Assert.That(Refused(Policy, Plan with { Privacy = Shared }), Is.Empty);
-        Assert.That(
-            Refused(
-                Policy with { WithoutNoise = WithoutNoise.AnyHospitals },
-                Plan with { Privacy = new PrivacyPlan(PrivacyMode.Off) }),
-            Is.Empty);
+        Assert.That(ListRefused(Policy, Plan), Is.Empty);
+        Assert.That(ListRefused(Policy, Plan.With(Shared)), Is.Empty);
+        Assert.That(ListRefused(WithoutNoiseAllowed, PlanWithoutNoise), Is.Empty);
+        Assert.That(Answer(Plan, Policy), Is.InstanceOf<OfferAnswer.Train>());
     }
 
     [TestCaseSource(nameof(Offences))]
     public void A_job_that_breaks_one_rule_is_refused_by_that_rule_and_declined(
-        HospitalPolicy policy, JobPlan plan, string rule, FaultNumber number)
+        string rule, FaultNumber number, SmallJob plan, HospitalPolicy policy)
     {
-        var refused = Refused(policy, plan);
+        var refused = ListRefused(policy, plan);
+
         Assert.That(refused.Select(verdict => verdict.Rule), Is.EqualTo(new[] { rule }));
         Assert.That(refused[0].Refusal!.Number, Is.EqualTo(number));
         Assert.That(Answer(plan, policy),
@@ -162,10 +112,23 @@ public sealed class PolicyRulesTests
     }
 
     [Test]
-    public void A_job_with_an_unknown_privacy_cost_is_refused() =>
-        Assert.That(PolicyRules.Check(Policy, Plan, terms: null)
-            .Where(verdict => verdict.Refusal is not null).Select(verdict => verdict.Rule),
-            Does.Contain("epsilon-per-job").And.Contain("minimum-noise-multiplier"));
+    public void Rows_do_not_count_as_patients_once_a_sum_has_counted_both()
+    {
+        var round = MadeUpHub.Derive(Offer(PlanWithoutNoise));
+        var counted = PlanWithoutNoise.Bind() with { DistinctPatients = 499 };
+        round = round with { Step = new TrainingStep(counted, 1, round.State.Weights) };
+
+        Assert.That(PolicyRules.Refuse(round, WithoutNoiseAllowed, Updates)?.Number,
+            Is.EqualTo(HospitalFaults.PatientsBelowPolicy));
+    }
+
+    [Test]
+    public void A_model_that_fits_no_memory_is_declined()
+    {
+        var huge = Plan.WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [65536, 65536, 65536] });
+
+        Assert.That(Answer(huge, Policy), Is.InstanceOf<OfferAnswer.Decline>());
+    }
 
     [Test]
     public void A_job_with_noise_is_refused_where_there_is_no_policy() =>
@@ -173,33 +136,31 @@ public sealed class PolicyRulesTests
             Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith(PrivacyFaults.PolicyMissing.Code()));
 
     [Test]
-    public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_plan_says() =>
-        Assert.That(
-            PolicyRules.Check(Policy, Plan, TermsOf(Plan), cohort: 3)
-                .Single(verdict => verdict.Refusal is not null).Rule,
+    public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_job_says() =>
+        Assert.That(PolicyRules.Check(Policy, Plan.Open(), invited: 3).Single(verdict => verdict.Refusal is not null).Rule,
             Is.EqualTo("minimum-cohort"));
 
     [Test]
-    public void Every_rule_gets_a_verdict_even_if_other_rules_refuse() =>
-        Assert.That(
-            PolicyRules.Check(Policy with { Modes = [] },
-                Plan with { Patients = 1, Privacy = Shared with { MinimumSurvivors = 2 } }, null),
-            Has.Length.EqualTo(11 + 11));
-
-    private static RuleVerdict[] Refused(HospitalPolicy policy, JobPlan plan) =>
-        [.. PolicyRules.Check(policy, plan, TermsOf(plan))
-            .Where(verdict => verdict.Refusal is not null)];
-
-    private static PrivacyTerms? TermsOf(JobPlan plan) =>
-        plan.Privacy.Mode == PrivacyMode.Off ? null : JobPrivacy.Terms(plan);
-
-    private static OfferAnswer Answer(JobPlan plan, HospitalPolicy? policy)
+    public void Every_rule_gets_a_verdict_even_if_other_rules_refuse()
     {
-        var berlin = new HospitalId("berlin");
-        HospitalId[] others = [.. Enumerable.Range(0, 9).Select(i => new HospitalId($"h{i}"))];
-        return ParticipationState.Create(berlin).AnswerTraining(
-            new RoundProtocol.RoundOffered(new RoundId("job", 1, 1), plan, PlanHash.Of(plan), default,
-                [berlin, .. others]),
-            new HospitalFacts(Round: null, CanMask: true, RequiresSecureSums: false, policy));
+        var faulty = Plan.WithPatients(1).With(Shared with { MinimumSurvivors = 2 });
+
+        Assert.That(PolicyRules.Check(Policy with { Modes = [] }, faulty.Open()).Select(verdict => verdict.Rule),
+            Is.EqualTo(PolicyRules.Check(Policy, Plan.With(Shared).Open()).Select(verdict => verdict.Rule)));
     }
+
+    private static TestCaseData Break(string rule, FaultNumber number, SmallJob plan, HospitalPolicy? policy = null) =>
+        new TestCaseData(rule, number, plan, policy ?? Policy).SetArgDisplayNames(rule);
+
+    private static TestCaseData Shape(string rule, Func<TrainingPlan, TrainingPlan> change) =>
+        Break(rule, TrainingFaults.UpdateAgainstPolicy, Plan.WithTraining(change));
+
+    private static RuleVerdict[] ListRefused(HospitalPolicy policy, SmallJob plan) =>
+        [.. PolicyRules.Check(policy, plan.Open()).Where(verdict => verdict.Refusal is not null)];
+
+    private static RoundProtocol.RoundOffered Offer(SmallJob plan) =>
+        new(new RoundId("job", 1, 1), plan.Compile(), default, MadeUpStudy.NameHospitals(9));
+
+    private static OfferAnswer Answer(SmallJob plan, HospitalPolicy? policy) =>
+        ParticipationState.Create(new HospitalId("h1")).AnswerTraining(Offer(plan), new HospitalFacts(Round: null, policy));
 }

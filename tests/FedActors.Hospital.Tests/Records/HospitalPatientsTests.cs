@@ -1,6 +1,4 @@
-using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
-using FedActors.Core.Faults;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
