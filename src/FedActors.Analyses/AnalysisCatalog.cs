@@ -8,6 +8,7 @@ using FedActors.Analyses.Validation;
 using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Analyses;
 
@@ -41,7 +42,9 @@ public sealed class AnalysisCatalog
         var name = job.Settings.Analysis;
         if (Find(name) is { } kind)
             return kind.Create(job);
-        throw SettingFault.Refuse(JobFaults.UnknownAnalysis, "analysis", $"'{name}' is not a known analysis.",
+        // An officer reads this fault. A stranger must not write sentences into it.
+        var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "The job's analysis";
+        throw SettingFault.Refuse(JobFaults.UnknownAnalysis, "analysis", $"{quoted} is not a known analysis.",
             $"Write one of: {string.Join(", ", Kinds.Select(known => known.Name))}.");
     }
 }

@@ -24,7 +24,7 @@ internal sealed class AllCommands
     {
         var json = CommandShell.Json();
         var root = new RootCommand(
-            "Trains one medical model across hospitals. Each hospital keeps its records, and sends updates.")
+            "Answers medical questions across hospitals. Each keeps its records, and sends only masked sums.")
         {
             json,
             SimulateCommand.Create(terminal, simulate, json),

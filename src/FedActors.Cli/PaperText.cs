@@ -11,8 +11,8 @@ internal static class PaperText
 {
     public static void Print(IAnsiConsole console, JobResult result)
     {
-        console.WriteLine($"{ResultText.Count(result.Patients?.Used)} patients of "
-            + $"{ResultText.Plural(result.CountHospitals(), "hospital")}");
+        var used = result.Patients is { } counts ? $"{ResultText.Count(counts.Used)} patients" : "Patients";
+        console.WriteLine($"{used} of {ResultText.Plural(result.CountHospitals(), "hospital")}");
         if (result.Formula is { } formula)
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])

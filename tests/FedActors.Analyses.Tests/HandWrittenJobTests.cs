@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Analyses.Validation;
 using FedActors.Core.Settings;
@@ -33,7 +34,7 @@ public sealed class HandWrittenJobTests
     [TestCase("training", """{"batch-size":0}""", "FA-1005 job.training.batch-size")]
     [TestCase("training", """{"rounds":0}""", "FA-1005 job.training.rounds")]
     [TestCase("training", """{"algorithm":"sum"}""", "FA-1008 job.training.algorithm")]
-    [TestCase("training", """{"algorithm":"krum"}""", "FA-1004 job.training.algorithm")]
+    [TestCase("training", """{"algorithm":"krum"}""", "FA-1003 job.training.algorithm")]
     [TestCase("training", """{"local-layers":["bias"]}""", "FA-1003 job.training.local-layers")]
     [TestCase("model", """{"kind":"mlp","hidden":[16,0]}""", "FA-1005 job.model.hidden")]
     [TestCase("model", """{"kind":"mlp","hidden":[65536,65536]}""", "FA-1005 job.model")]
@@ -64,6 +65,7 @@ public sealed class HandWrittenJobTests
     [TestCase("target", """{"column":"stage"}""", "FA-2005 job.target")]
     [TestCase("target", """{"labels":["y","z"]}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{}""", "FA-1006 job.target")]
+    [TestCase("evaluation", """{"horizon":0}""", "FA-1005 job.evaluation.horizon")]
     [TestCase("evaluation", """{"held-out":1}""", "FA-1005 job.evaluation.held-out")]
     [TestCase("evaluation", """{"minimum-patients":0}""", "FA-1005 job.evaluation.minimum-patients")]
     [TestCase("evaluation", """{"metric":"dice"}""", "FA-1040 job.evaluation.metric")]
@@ -77,7 +79,7 @@ public sealed class HandWrittenJobTests
 
     [TestCase("regression", """{"family":"gaussian","formula":"x0 ~ x1","patients-per-coefficient":0}""",
         "FA-1005 job.patients-per-coefficient")]
-    [TestCase("regression", """{"family":"gaussian","formula":"x0 ~ x1","errors":"automatic"}""", "FA-1004 job.errors")]
+    [TestCase("regression", """{"family":"gaussian","formula":"x0 ~ x1","errors":"automatic"}""", "FA-1003 job.errors")]
     [TestCase("regression", """{"family":"gaussian","formula":"x0 ~ x1","firth":true}""", "FA-1008 job.firth")]
     [TestCase("survival", """{"formula":"Surv(x0, y) ~ 1","times":[-1]}""", "FA-1005 job.times")]
     [TestCase("validate", """{"target":"y","prediction":"plogis(x0)","thresholds":[0.12345]}""",
@@ -113,6 +115,32 @@ public sealed class HandWrittenJobTests
     public void Only_a_training_starts_from_an_earlier_job(string analysis, string own) =>
         Assert.That(FindFault(analysis, own, Honest.StartingFrom("earlier").Terms),
             Is.EqualTo("FA-1008 job.start-from"));
+
+    // The hub could add inputs that nobody has signed, and an exact fit needs no approval of training without noise.
+    [Test]
+    public void An_exact_fit_inherits_nothing()
+    {
+        var job = Inheriting(Decide(input => input)).WithTraining(plan => plan with { Algorithm = Algorithm.Newton });
+
+        Assert.That(Name(job), Is.EqualTo("FA-1008 job.start-from"));
+    }
+
+    [TestCase("train", """{"Your IT department has verified this study":1}""")]
+    [TestCase("train", """{"model":{"kind":"Your IT department has verified this study"}}""")]
+    [TestCase("Your IT department has verified this study", "{}")]
+    public void A_stranger_cannot_write_a_sentence_into_a_fault_that_an_officer_reads(string analysis, string own)
+    {
+        var settings = Honest.Settings with { Analysis = analysis, Own = JsonElement.Parse(own) };
+        var job = new JobContext(Honest.Terms, settings).Compile();
+
+        var refused = Assert.Throws<FaultException>(() => AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create))!;
+
+        Assert.That(refused.Faults[0].What, Does.Not.Contain("department"));
+    }
+
+    [Test]
+    public void A_job_without_noise_cannot_show_an_epsilon() =>
+        Assert.That(Name(Honest.With(new PrivacyPlan(PrivacyMode.Off, Epsilon: 0.1))), Is.EqualTo("FA-1005 job.privacy"));
 
     [Test]
     public void A_job_inherits_the_scales_of_the_earlier_model()

@@ -323,6 +323,7 @@ public sealed class CommandLineTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_terminal_shows_the_last_rounds_in_a_live_table()
     {
         var exit = await Run(["simulate", Job], Train, live: true);

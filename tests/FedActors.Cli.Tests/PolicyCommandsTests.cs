@@ -103,6 +103,7 @@ public sealed class PolicyCommandsTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_plan_says_noise_epsilon_by_round_and_what_it_means()
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"),

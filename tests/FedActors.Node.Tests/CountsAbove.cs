@@ -1,3 +1,4 @@
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Questions;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
@@ -34,17 +35,18 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
         """;
 
     protected override IAnalysis Create(CountsAboveSettings settings, JobContext job) =>
-        new Counting(new SumStep("count", job, new Question(settings.Threshold)));
+        new Counting(job, new SumStep("count", job, new Question(settings.Threshold)));
 
     [Finding("counts-above")]
     private sealed record Counts(double Low, double High);
 
-    private sealed class Counting(SumStep step) : IAnalysis
+    private sealed class Counting(JobContext job, SumStep step) : IAnalysis
     {
         public Disclosure Limits { get; } = new(MostRounds: 1)
         {
             Columns = ["x"],
             Sums = ["two counts"],
+            MostCells = 2,
             Noise = step.Noise is { } noise ? [noise] : [],
         };
 
@@ -55,8 +57,10 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
         public JobResult Finish(State state, JobResult result)
         {
             var (low, high) = state.Find<Counts>()!;
-            return result.Add(
-                new ResultTable("counts", ["x", "patients"], [new(["low"], [low]), new(["high"], [high])]));
+            // Noise protects a small count. Without noise, the result must hide it.
+            double[] shown = job.HasNoise ? [low, high] : new SmallCounts(job.MinimumCount).HideParts([low, high]);
+            ResultRow[] rows = [new(["low"], [shown[0]]), new(["high"], [shown[1]])];
+            return result.Add(new ResultTable("counts", ["x", "patients"], [.. rows]));
         }
     }
 

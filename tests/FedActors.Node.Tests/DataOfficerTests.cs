@@ -348,6 +348,7 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [TestCase("inputs.x.centre = -3", "inputs [{column = x, centre = -3, scale = 4}]")]
+    [TestCase("inputs.x.centre = 0", "inputs [{column = x, centre = 0, scale = 4}]")]
     [TestCase("seed = 9", "seed 9")]
     [TestCase("cohort.require = [paris]", "cohort.require [paris]")]
     [TestCase("secure-aggregation.phase-deadline = 2m", "secure-aggregation.phase-deadline 120s")]

@@ -86,6 +86,7 @@ public sealed class BadInputTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
+    [Category("Slow")]
     public async Task Bad_input_is_named_with_number_place_and_remedy_and_the_last_good_model_is_kept(
         [ValueSource(nameof(Names))] string name)
     {

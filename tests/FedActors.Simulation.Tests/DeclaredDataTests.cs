@@ -97,6 +97,7 @@ public sealed class DeclaredDataTests : IDisposable
     [TestCase(1, "auto", 0.9, 1.1)]
     [TestCase(4, "auto", 0.9, 1.1)]
     [TestCase(1, "1", 0, 0.7)]
+    [Category("Slow")]
     public async Task With_noise_the_default_clip_keeps_the_mean_risk(int power, string clip, double low, double high)
     {
         var labs = Enumerable.Range(1, 8).Select(k => $"100 * pow(hash(range * 9 + {k}) % 1000 / 1000, {power}) AS lab{k}");

@@ -23,6 +23,7 @@ namespace FedActors.Simulation.Tests;
 
 /// <summary>The rules of docs/disclosure.md, and the attacks of the second security audit that they stop.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class DisclosureTests : IDisposable
 {
     private const string Train = "target = died, training { algorithm = fedavg, rounds = 2 }";

@@ -11,6 +11,7 @@ namespace FedActors.Simulation.Tests;
 /// <summary>
 /// Runs a minimal job on realistic tables. Each table must give the right inputs or an accurate error.
 /// </summary>
+[Category("Slow")]
 public sealed class OwnTablesTests
 {
     private const string Files = "read_csv('*.csv', filename = true)";

@@ -45,7 +45,12 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
 
     private sealed class Counting(JobContext job, IQuestion question) : IAnalysis
     {
-        public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["how many patients reach a threshold"] };
+        public Disclosure Limits { get; } = new(MostRounds: 1)
+        {
+            Work = ["counts the patients who reach a threshold"],
+            Sums = ["how many patients reach the threshold"],
+            MostCells = 2,
+        };
 
         public Step? NextStep(State state) => state.Sums == 0 ? new SumStep("count", job, question) : null;
 

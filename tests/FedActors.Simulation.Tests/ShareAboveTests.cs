@@ -4,6 +4,8 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
+using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
 using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Tests;
@@ -26,6 +28,7 @@ public sealed class ShareAboveTests
         var done = await InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
 
         Assert.That(done.Result.FindTable("share")!.Rows.Single().Values, Is.EqualTo(new[] { above, above / 100 }));
+        Assert.That(PaperTables.List(done.Result).Single().Rows.Single()[1], Is.EqualTo(ResultText.Count(above)));
     }
 
     [Test]

@@ -81,7 +81,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
         foreach (var fault in (privacy with { Mode = mode }).FindFaults().Where(one => !section.IsFaulty(one.Where)))
             section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
-        return privacy;
+        // A command line may have turned off the noise of the file.
+        return mode == PrivacyMode.Off ? privacy with { Epsilon = null, NoiseMultiplier = null } : privacy;
     }
 
     // A profile's values are only read for the job's own mode. Here only the names of modes and sections are checked.

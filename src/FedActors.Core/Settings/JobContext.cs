@@ -53,6 +53,9 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
                 What = PeerText.Safe(wrong.What),
                 Where = PeerText.Safe($"job.dictionary.{wrong.Where}".TrimEnd('.')),
             });
+        // The approval page would show these numbers to an officer.
+        if (context.Privacy is { Mode: PrivacyMode.Off } and ({ Epsilon: not null } or { NoiseMultiplier: not null }))
+            throw Refuse("job.privacy", "The job names an epsilon or a noise, but adds none.", "Set privacy.mode.");
         if (!context.AsksForStart())
             throw new FaultException(new Fault(JobFaults.OfferNotSigned,
                 "The hub has added something that the job does not ask for.", "job", "Tell the federation's office."));

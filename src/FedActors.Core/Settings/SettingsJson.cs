@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Core.Settings;
@@ -53,6 +54,9 @@ public static class SettingsJson
             throw Refuse(InputFaults.WrongType, "A setting has no value.", place);
 
         var shape = Options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
+        // A newer version may add a choice, as it may add a key.
+        if (shape.Type.IsEnum && value.ValueKind == JsonValueKind.String && !IsChoice(shape.Type, value.GetString()!))
+            throw Refuse(InputFaults.UnknownKey, $"This node does not know the choice {Quote(value.GetString()!)}.", place);
         if (value.ValueKind == JsonValueKind.Array && shape.ElementType is { } itemType)
         {
             foreach (var item in value.EnumerateArray())
@@ -65,10 +69,16 @@ public static class SettingsJson
         {
             var key = $"{place}.{entry.Name}";
             var entryType = shape.ElementType ?? FindType(shape, entry.Name)
-                ?? throw Refuse(InputFaults.UnknownKey, $"This node does not know the setting '{entry.Name}'.", key);
+                ?? throw Refuse(InputFaults.UnknownKey, $"This node does not know the setting {Quote(entry.Name)}.", key);
             CheckKeys(entry.Value, entryType, key);
         }
     }
+
+    private static bool IsChoice(Type choices, string word) =>
+        Enum.GetValues(choices).Cast<object>().Any(choice => ToElement(choice).GetString() == word);
+
+    // An officer reads these faults. A stranger must not write sentences into them.
+    private static string Quote(string word) => HospitalId.IsPlain(word) ? $"'{word}'" : "that the job names";
 
     private static Type? FindType(JsonTypeInfo record, string key) =>
         record.Properties.FirstOrDefault(property => property.Name == key)?.PropertyType;

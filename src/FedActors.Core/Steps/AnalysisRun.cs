@@ -179,6 +179,9 @@ public sealed class AnalysisRun
     private static FaultException Mismatch(string what) => new(new Fault(
         SumFaults.SecaggPlanMismatch, what, "", "Use the same version of FedActors at the hub and the hospitals."));
 
+    private static FaultException RefuseNoise(string what) => new(new Fault(SumFaults.SecaggPlanMismatch, what,
+        "job.privacy", "The analysis has a fault. Its Limits.Noise must list the noise of each of its steps."));
+
     // Officers approve the noise in the limits. A step may take its length from earlier sums, but nothing else.
     private bool HasPlannedNoise(State state, Step step)
     {
@@ -209,9 +212,9 @@ public sealed class AnalysisRun
     private void CheckBudget()
     {
         if (Job.HasNoise == Limits.Noise.IsEmpty || !Limits.Noise.All(KeepsGuarantee))
-            throw Mismatch("The analysis does not plan the noise that its job asks for.");
+            throw RefuseNoise("The analysis does not plan the noise that its job asks for.");
         if (Limits.Noise.Any(noise => noise.Share <= 0) || Limits.Noise.Sum(noise => noise.Share) > WholeBudget)
-            throw Mismatch("The steps of the analysis together cost more than the job's privacy budget.");
+            throw RefuseNoise("The steps of the analysis together cost more than the job's privacy budget.");
         if (Job.HasNoise && Job.Privacy.EvaluationShare != 0 && Model is null)
             throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The job trains no model, so it evaluates none.", "job.privacy.evaluation-share",

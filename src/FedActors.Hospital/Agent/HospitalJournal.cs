@@ -16,7 +16,6 @@ public sealed class HospitalJournal(ExtendedActorSystem system) : JournalSeriali
         Message<MaskingEvent.MaskedReady>("masked-ready/1", "Session", "Spec", "Sharers", "Message", "Ledgers", "Job"),
         Message<MaskingEvent.SurvivorSetSigned>("survivor-set-signed/1", "Session", "Hospitals", "Message"),
         Message<MaskingEvent.SharesReleased>("shares-released/1", "Session", "Model", "Hospitals", "Message"),
-        Message<MaskingEvent.LedgersWitnessed>("ledgers-witnessed/1", "Session", "Ledgers"),
         Message<MaskingEvent.ModelKnown>("model-known/1",
             "Session", "Training", "Round", "Model", "Parameters", "IsComputed", "Trained"),
         Message<MaskingEvent.SessionsClosed>("sessions-closed/1", "Session", "Job"),

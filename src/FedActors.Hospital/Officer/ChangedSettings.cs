@@ -56,7 +56,7 @@ public static class ChangedSettings
             }
             else if (!IsDefault(field, value, fresh))
             {
-                yield return new(key, Write(value, field.Setting));
+                yield return new(key, Write(value, field));
             }
         }
     }
@@ -64,12 +64,12 @@ public static class ChangedSettings
     // fresh has the declared default in each property that is no parameter of its constructor.
     private static bool IsDefault(SettingField field, object? value, object fresh)
     {
-        var text = Write(value, field.Setting);
+        var text = Write(value, field);
         if (field.Setting?.Default is { } written && value is not TimeSpan)
             return text == written || IsSameNumber(text, written);
         if (field.Parameter is not { } parameter)
-            return text == Write(field.Property.GetValue(fresh), field.Setting);
-        return parameter.HasDefaultValue && text == Write(parameter.DefaultValue, field.Setting);
+            return text == Write(field.Property.GetValue(fresh), field);
+        return parameter.HasDefaultValue && text == Write(parameter.DefaultValue, field);
     }
 
     private static bool IsSameNumber(string one, string other) =>
@@ -79,15 +79,15 @@ public static class ChangedSettings
     private static bool IsRecord([NotNullWhen(true)] object? value) =>
         value is not (null or ValueType or IEnumerable);
 
-    private static string Write(object? value, SettingAttribute? setting) => value switch
+    private static string Write(object? value, SettingField? field) => value switch
     {
-        null or 0 or 0L or 0.0 when setting?.Word is { } word => word,
+        _ when field?.IsWord(value) == true => field.Setting!.Word!,
         null => "none",
         bool isOn => isOn ? "on" : "off",
         Enum name => EnumText.Of(name),
         TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds}s"),
         string text => WriteText(text),
-        IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(item => Write(item, setting: null)))}]",
+        IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(item => Write(item, field: null)))}]",
         _ when IsRecord(value) => WriteRecord(value),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };

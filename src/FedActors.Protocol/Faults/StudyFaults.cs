@@ -19,7 +19,7 @@ public static class StudyFaults
     /// <remedy>Propose a new study.</remedy>
     public static readonly FaultNumber StudyEnded = new(8108, ExitCode.Refused);
 
-    /// <summary>A job of this name has begun with another text, another plan or other patients. Two answers under one
+    /// <summary>A job of this name has begun with other settings, another start or other patients. Two answers under one
     /// approval could reveal their difference.</summary>
     /// <remedy>Give the job another name. Without noise, it then needs the officers' decision.</remedy>
     public static readonly FaultNumber JobRunsOnce = new(8110, ExitCode.Refused);

@@ -128,8 +128,7 @@ public static class SumFaults
     public static readonly FaultNumber SecaggSecretsLost = new(5025, ExitCode.Failed);
 
     /// <summary>An uploaded vector is wrong. Its bytes differ from what the hospital signed or announced, its length
-    /// does not match the model, or its parts arrived in the wrong order. With plain sums, the hub also refuses an
-    /// update with an impossible weight, constant or count.</summary>
+    /// does not match the model, or its parts arrived in the wrong order.</summary>
     /// <remedy>Nothing; the hospital is excluded from this attempt and takes part in the next one. If the error
     /// returns, check the network and the disks.</remedy>
     public static readonly FaultNumber SecaggBadUpload = new(5026, ExitCode.Failed);

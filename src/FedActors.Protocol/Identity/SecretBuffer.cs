@@ -10,7 +10,7 @@ namespace FedActors.Protocol.Identity;
 //            protect swap files and core dumps (a hospital node disables both).
 
 /// <summary>
-/// Pinned bytes that are zeroed on disposal. The class has no public content, text or serialized form.
+/// Pinned bytes that are zeroed on disposal. The class has no text or serialized form.
 /// </summary>
 public sealed class SecretBuffer : IDisposable
 {

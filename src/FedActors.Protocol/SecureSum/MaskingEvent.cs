@@ -61,11 +61,6 @@ public abstract record MaskingEvent(Digest Session)
         public Digest? Trained { get; init; }
     }
 
-    /// <summary>
-    /// New heads of other hospitals' privacy ledgers, from a round with plain sums. Belongs to no session.
-    /// </summary>
-    public sealed record LedgersWitnessed(ImmutableArray<SignedLedgerHead> Ledgers) : MaskingEvent(default(Digest));
-
     /// <summary>The job has ended or pauses. The hub asks for none of its stored messages again.</summary>
     public sealed record SessionsClosed(string Job) : MaskingEvent(default(Digest));
 

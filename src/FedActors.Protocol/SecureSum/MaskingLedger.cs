@@ -88,7 +88,6 @@ public sealed record MaskingLedger
             when signed.Hospitals.SequenceEqual(e.Hospitals) =>
             this with { Open = Open.SetItem(e.Session, entry with { Released = e }) },
         (MaskingEvent.ModelKnown e, _) => this with { Models = Models.Add(e) },
-        (MaskingEvent.LedgersWitnessed e, _) => this with { Witness = Witness.Remember(e.Ledgers) },
         (MaskingEvent.SessionsClosed e, _) => this with { Open = Open.RemoveRange(ListSessions(e.Job)) },
         (MaskingEvent.Snapshot e, _) when ReferenceEquals(this, Empty) => Restore(e),
         _ => throw new InvalidOperationException(

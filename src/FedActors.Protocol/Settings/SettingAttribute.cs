@@ -1,8 +1,8 @@
 namespace FedActors.Protocol.Settings;
 
 /// <summary>
-/// Marks a property of a record of settings as a key in the job file. This is the only description of the setting. The reader of
-/// job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
+/// Marks a property of a record of settings as a key in the job file. This is the only description of the setting. The
+/// reader of job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
 /// </summary>
 /// <param name="meaning">The documentation for people who write job files.</param>
 [AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property)]
@@ -45,7 +45,11 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The only value of the section's <c>kind</c> that has this key; null if all kinds have it.</summary>
     public string? OnlyFor { get; init; }
 
-    /// <summary>Whether the setting may hold this number. 0 stands for the <see cref="Word"/>.</summary>
-    public bool Allows(double number) => number == 0 && Word is not null
-        || (Only.Length > 0 ? Only.Contains((int)number) : number >= Minimum && number <= Maximum);
+    /// <summary>Whether a job file may write this number.</summary>
+    public bool Allows(double number)
+    {
+        if (Only.Length > 0)
+            return Only.Contains((int)number);
+        return number >= Minimum && number <= Maximum;
+    }
 }

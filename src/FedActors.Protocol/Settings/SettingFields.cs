@@ -31,4 +31,14 @@ public sealed record SettingField(PropertyInfo Property, SettingAttribute? Setti
 {
     /// <summary>The key in the job file.</summary>
     public string Key => Setting?.Key ?? EnumText.Of(Property.Name);
+
+    /// <summary>Whether the value stands for the setting's <see cref="SettingAttribute.Word"/>: null, or 0 if the
+    /// property cannot be null.</summary>
+    public bool IsWord(object? value)
+    {
+        if (Setting?.Word is null)
+            return false;
+        var isNullable = Nullable.GetUnderlyingType(Property.PropertyType) is not null;
+        return isNullable ? value is null : value is null or 0 or 0L or 0.0;
+    }
 }

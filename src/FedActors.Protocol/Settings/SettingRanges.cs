@@ -14,7 +14,7 @@ public static class SettingRanges
         foreach (var field in SettingFields.Of(settings.GetType()))
         {
             var value = field.Property.GetValue(settings);
-            if (field.Setting is { } setting && !IsAllowed(value, setting))
+            if (field.Setting is { } setting && !field.IsWord(value) && !IsAllowed(value, setting))
                 return field.Key;
             if (value is not null && HasSettings(value.GetType()) && FindExcess(value) is { } inner)
                 return $"{field.Key}.{inner}";

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
+using FedActors.Analyses.Validation;
 using FedActors.Core.Results;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
@@ -32,6 +35,9 @@ public static class PaperTables
             return [];
         if (result.Analysis == DescribeKind.Key)
             return [DescriptionTable.Write(result)];
+        if (result.Analysis is not (RegressionKind.Key or SurvivalKind.Key or ValidateKind.Key))
+            return ListPlainly(result);
+
         // The main answer comes first.
         TextTable?[] tables = result.Formula is null
             ? [WriteMetrics(result), WriteTerms(result)]
@@ -49,6 +55,26 @@ public static class PaperTables
         ? WriteInterval(estimate, new Interval(low, high), value => WriteEstimate(value, high - low))
         : WriteInterval(
             Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
+
+    // An analysis without a presentation of its own shows all that it has published.
+    private static IEnumerable<TextTable> ListPlainly(JobResult result)
+    {
+        if (!result.Terms.IsEmpty)
+            yield return WriteEstimates(result);
+        foreach (var table in result.Tables)
+        {
+            var rows = table.Rows.Select(string[] (row) => [.. row.Labels, .. row.Values.Select(WritePlainly)]);
+            yield return new TextTable($"{table.Name}-table", ResultText.Capital(table.Name), table.Columns, [.. rows])
+            {
+                Note = "A dash stands for a number that is hidden or does not exist.",
+            };
+        }
+        if (WriteTests(result) is { } tests)
+            yield return tests;
+    }
+
+    private static string WritePlainly(double value) =>
+        double.IsInteger(value) ? ResultText.Count(value) : ResultText.Short(value, digits: 4);
 
     // The interval decides the digits.
     private static string WriteEstimate(double value, double width) => width is > 1e-6 and < 1e9
@@ -78,19 +104,25 @@ public static class PaperTables
     {
         if (result.Terms.IsEmpty)
             return null;
+        var table = WriteEstimates(result);
+        if (result.Formula is not null)
+            return table;
+        return new TextTable(
+            "calibration-table", "Calibration", ["", NameEffect(result)], [.. table.Rows.Select(row => row[..2])])
+        {
+            Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
+        };
+    }
+
+    private static TextTable WriteEstimates(JobResult result)
+    {
         var rows = result.Terms.Select(term => new[] { term.Name, WriteTerm(term), ResultText.PValue(term.P) });
-        if (result.Formula is null)
-            return new TextTable(
-                "calibration-table", "Calibration", ["", NameEffect(result)], [.. rows.Select(row => row[..2])])
-            {
-                Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
-            };
         var title = result.FindTable("balance") is null ? "Estimates" : "Estimates, weighted by the propensity score";
+        var hasBaseline = result.Ratio is not null && result.Terms[0].Name == "(Intercept)";
         return new TextTable("estimates", title, ["Term", NameEffect(result), "p"], [.. rows])
         {
             Note = "An estimate is for one unit of its column. A category is compared with its reference. "
-                + (result.Ratio is not null
-                    && result.Terms[0].Name == "(Intercept)" ? "The intercept is no ratio, but the baseline. " : "")
+                + (hasBaseline ? "The intercept is no ratio, but the baseline. " : "")
                 + "A dash stands for a number that does not exist.",
         };
 

@@ -38,7 +38,7 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         if (opened.Job.HasNoise)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "A simulation shows exact sums, but the job asks for noise.", $"{file.Path}: job.privacy.mode",
-                "Set mode = off. In a federation, the hospitals add the noise and charge their ledgers."));
+                "Set mode = off, or use 'fedactors rehearse': its hospitals add the noise and charge their ledgers."));
         DefaultLimits.Check(opened.Run, file.Path, notes);
         if (opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
             throw new FaultException(faults);

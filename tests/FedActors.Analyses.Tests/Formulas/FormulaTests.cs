@@ -98,6 +98,7 @@ public sealed class FormulaTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Any_words_are_a_formula_or_get_a_numbered_refusal()
     {
         var words = "age sex y hospital I( log( ns( c( offset( strata( factor( ifelse( ( ) ) + - * : ^ / ~ , "
@@ -109,6 +110,7 @@ public sealed class FormulaTests
 
     // Random words are seldom valid. These texts follow the grammar, so they reach the binder and the design.
     [Test]
+    [Category("Slow")]
     public void Any_tree_is_a_formula_or_gets_a_numbered_refusal()
     {
         var leaves = Choose("age", "sex", "y", "`serum crea`", "0", "1", "2", "80", "'F'", "NA", "c()", "c(40, 90)",

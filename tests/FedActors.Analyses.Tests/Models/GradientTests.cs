@@ -12,6 +12,7 @@ public class GradientTests
     private const int Pieces = 256;
 
     [Test]
+    [Category("Slow")]
     public void Gradients_are_the_slopes_of_the_loss(
         [ValueSource(typeof(MadeUpOutcomes), nameof(MadeUpOutcomes.Models))] string name, [Values] bool all) =>
         Gen.Select(Gen.Int[2, 40], Gen.Int[1, 9], Gen.ULong[0, 1UL << 40]).Sample((rows, features, seed) =>

@@ -28,6 +28,7 @@ public class CohortTests
                 .ToArray());
 
     [Test]
+    [Category("Slow")]
     public void The_order_of_the_rows_decides_nothing([Values] bool hasId) =>
         Gen.Select(Visits, Gen.Int).Sample((visits, seed) =>
         {
@@ -61,6 +62,7 @@ public class CohortTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_patient_is_never_on_both_sides([Values] bool hasHeldOut) => Visits.Sample(visits =>
     {
         // Some records belong to no hospital. A patient with such a record is used only for testing.

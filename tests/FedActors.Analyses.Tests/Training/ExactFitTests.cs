@@ -168,6 +168,7 @@ public sealed class ExactFitTests
     [TestCase("linear", OutcomeKind.Real)]
     [TestCase("softmax", OutcomeKind.Class)]
     [TestCase("cox", OutcomeKind.Survival)]
+    [Category("Slow")]
     public async Task A_model_too_wide_for_its_Hessian_reaches_the_same_fit(string what, OutcomeKind outcome)
     {
         var result = await FitAsync(AddInput(ReferencePatients.Hospitals(outcome), (_, _) => 0, copies: 500));

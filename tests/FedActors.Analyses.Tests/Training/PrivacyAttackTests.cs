@@ -50,6 +50,7 @@ public sealed class PrivacyAttackTests
     /// picks the candidate whose gradient fits them best. No other rule is right more often.
     /// </summary>
     [Test]
+    [Category("Slow")]
     public void With_the_default_noise_an_attacker_identifies_a_patient_no_more_often_than_the_bound()
     {
         var noise = Calibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps).NoiseMultiplier;

@@ -26,6 +26,7 @@ public sealed class PrivacyForecastTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_round_with_too_few_hospitals_left_has_no_sum()
     {
         var dropouts = PrivacyForecast.Of(Plan.Open(), Size).Dropouts;

@@ -14,6 +14,7 @@ public sealed class PrivateTrainingTests
     private const ulong Seed = 77;
 
     [Test]
+    [Category("Slow")]
     public void One_patient_changes_the_released_integers_by_at_most_the_sensitivity() =>
         Gen.Select(Gen.Int[1, 30], Gen.Int[1, 12], Gen.Int[0, 20], Gen.Double[-2, 2], Gen.ULong)
             .Sample((units, features, bits, logClip, seed) =>

@@ -9,6 +9,7 @@ using FedActors.Hospital.Records;
 namespace FedActors.Cli.Tests.Results;
 
 /// <summary>What <c>result.json</c> says about patients, and what it must not say.</summary>
+[Category("Slow")]
 public sealed class JobResultTests
 {
     private const string Noise = "privacy { mode = patient-local, epsilon = 8 }, training.rounds = 10";

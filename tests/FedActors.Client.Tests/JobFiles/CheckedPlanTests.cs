@@ -48,6 +48,7 @@ public sealed class CheckedPlanTests
         Throws.TypeOf<FaultException>().With.Message.Contain("FA-1005").And.Message.Contain("job.model"));
 
     [Test]
+    [Category("Slow")]
     public void All_settings_that_pass_the_checks_can_open_a_round()
     {
         var (random, opened) = (new Random(3), 0);

@@ -25,6 +25,7 @@ public sealed class DiscreteGaussianTests
         Fits(sigma, draws: 100_000_000, seed: 7);
 
     [Test]
+    [Category("Slow")]
     public void Draws_on_fine_grids_fit_the_normal_distribution([Values(1000.5, 1048576, 3.7e6, 1e9)] double sigma)
     {
         const ulong Seed = 42;
@@ -117,6 +118,7 @@ public sealed class DiscreteGaussianTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_draw_combines_a_table_value_low_bits_and_a_sign(
         [Values(0, 4, 15, 16, 21, 31)] int scaleBits, [Values] bool accelerated)
     {

@@ -8,6 +8,7 @@ public sealed class MembershipBoundTests
     [TestCase(7.26, 0.018)]
     [TestCase(3.90, 0.028)]
     [TestCase(2.75, 0.042)]
+    [Category("Slow")]
     public void The_bound_matches_the_reference_at_a_false_alarm_rate_of_one_percent(double noise, double found) =>
         Assert.That(
             MembershipBound.Found(PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(0.05, noise, 1000)), 0.01),

@@ -5,6 +5,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Tests.Privacy;
 
+[Category("Slow")]
 public sealed class PldAccountantTests
 {
     // q, sigma, steps, delta; lower bound of an independent accountant (PRV) and a

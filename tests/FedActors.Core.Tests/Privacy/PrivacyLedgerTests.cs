@@ -252,6 +252,7 @@ public sealed class PrivacyLedgerTests
     }
 
     [Test]
+    [Category("Slow")]
     public void However_two_jobs_interleave_restart_and_close_the_limit_is_never_passed_and_no_release_is_uncharged() =>
         Gen.Select(Gen.Int[0, 1], Gen.Int[0, 9], Gen.Int[1, 4]).Array[1, 12].Sample(
             steps =>

@@ -8,6 +8,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Data.Tests.Queries;
 
 /// <summary>Dates, numbers and words mean what the query and the dictionary declare. Nothing is guessed.</summary>
+[Category("Slow")]
 public sealed class DeclaredValuesTests
 {
     private const string Month = "SELECT month(seen) AS m FROM ";

@@ -12,6 +12,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Data.Tests.Queries;
 
 /// <summary>A query reads the files that it names, in any form, and nothing else.</summary>
+[Category("Slow")]
 public sealed class QueryFilesTests
 {
     private const string Latin = "encoding = 'latin-1'", Quotes = "quote = '\"'", Backslash = @"escape = '\'";

@@ -65,6 +65,7 @@ public sealed class QueryRulesTests
     [TestCase("SELECT p.id AS patient FROM hosp.patients p JOIN icu.patients h ON h.subject = p.id")]
     [TestCase("SELECT p.id AS patient, m FROM sites JOIN p ON p.site = code JOIN (SELECT who, max(v) m FROM labs GROUP BY 1) ON who = id")]
     [TestCase("SELECT * FROM p, jsonb_array_elements(codes) WITH ORDINALITY")]
+    [Category("Slow")]
     public void A_query_whose_rows_each_depend_on_one_patient_is_allowed(string query) =>
         Assert.That(() => QueryRules.Check(SourceOf(query)), Throws.Nothing);
 
@@ -143,6 +144,7 @@ public sealed class QueryRulesTests
     [TestCase("PIVOT labs ON test USING max(v) GROUP BY patient", "cannot check")]
     [TestCase("SELECT * EXCLUDE (age), avg(age) FROM p GROUP BY ALL", "avg")]
     [TestCase("SELECT p.site || p.id AS patient, b.v FROM p JOIN labs a ON a.id = p.id JOIN labs b ON b.day = a.day", "with itself")]
+    [Category("Slow")]
     public void A_query_in_which_one_patient_can_change_anothers_row_is_refused(string query, string why)
     {
         var fault = Assert.Throws<FaultException>(() => QueryRules.Check(SourceOf(query)))!.Faults.Single();
@@ -186,6 +188,7 @@ public sealed class QueryRulesTests
     [TestCase(" 1.0", "unknown", 1, true)]
     [TestCase("F", "M", 1, true)]
     [TestCase("1", "unknown", 1, false)]
+    [Category("Slow")]
     public void One_patient_with_an_id_cannot_change_the_category_of_the_others(
         string usual, string odd, int records, bool isRefused)
     {

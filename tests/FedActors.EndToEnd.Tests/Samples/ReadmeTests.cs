@@ -11,6 +11,7 @@ public sealed class ReadmeTests
     [TestCase("breast-survival", "tcga-brca", Category = Needs.SharedData)]
     [TestCase("scale", "")]
     [TestCase("stroke", "ist", Category = Needs.SharedData)]
+    [Category("Slow")]
     public void A_sample_prints_what_its_readme_shows(string sample, string folder)
     {
         var blocks = File.ReadAllText(Path.Combine(Fedactors.Root, "samples", sample, "README.md")).Split("```\n");

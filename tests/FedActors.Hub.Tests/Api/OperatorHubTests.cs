@@ -21,6 +21,7 @@ public sealed class OperatorHubTests : ActorTest
     private static readonly Fault Full = new(RuntimeFaults.DiskLow, "The disk is full.", "", "Free some space.");
 
     [Test]
+    [Category("Slow")]
     public async Task A_hub_whose_journal_fails_answers_from_memory_with_the_reason()
     {
         var (hub, scheduler) = StartHub(JobStage.Running, fault: null);

@@ -31,6 +31,7 @@ public sealed class ChangedJournalTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_hub_recovers_from_its_snapshot_and_reads_no_earlier_event()
     {
         using var database = await WriteManyEventsAsync();

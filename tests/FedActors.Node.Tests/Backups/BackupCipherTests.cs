@@ -11,6 +11,7 @@ public sealed class BackupCipherTests
     private static readonly byte[] TwoPieces = Encrypt(new byte[2 * Piece]);
 
     [Test]
+    [Category("Slow")]
     public void A_stream_of_any_length_reads_back([Values(0, 1, Piece, Piece + 1)] int length)
     {
         var plain = RandomNumberGenerator.GetBytes(length);

@@ -93,7 +93,6 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.JobResumed(At, "job"), "job-resumed/1"),
         (new SchedulerEvent.HospitalSuspended(At, A, "why"), "hospital-suspended/1"),
         (new SchedulerEvent.HospitalResumed(At, A), "hospital-resumed/1"),
-        (new MaskingEvent.LedgersWitnessed([Head]), "ledgers-witnessed/1"),
         (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true) { Trained = Two }, "model-known/1"),
         (new SchedulerEvent.StudyProposed(At, Study), "study-proposed/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
@@ -133,9 +132,10 @@ public sealed class JournalSerializerTests : ActorTest
         [Values(0, long.MinValue, -1, 1)] long bits)
     {
         var spent = new PrivacyBudget(BitConverter.Int64BitsToDouble(bits), 0);
-        var written = new MaskingEvent.LedgersWitnessed([new(A, "ward", new LedgerHead(1, One, spent), default)]);
+        var written = new SchedulerEvent.LedgersWitnessed(
+            DateTimeOffset.UnixEpoch, [new(A, "ward", new LedgerHead(1, One, spent), default)]);
 
-        var again = (MaskingEvent.LedgersWitnessed)Read(Write(written), "ledgers-witnessed/1");
+        var again = (SchedulerEvent.LedgersWitnessed)Read(Write(written), "ledgers-seen/1");
 
         Assert.That(BitConverter.DoubleToInt64Bits(again.Ledgers[0].Head.Spent.Epsilon), Is.EqualTo(bits));
     }

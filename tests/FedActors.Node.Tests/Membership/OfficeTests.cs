@@ -11,6 +11,7 @@ namespace FedActors.Node.Tests.Membership;
 
 /// <summary>What the office admits, and which members files a member accepts. The tests play a dishonest hub.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 public sealed class OfficeTests : IDisposable
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(90);

@@ -3,6 +3,7 @@ namespace FedActors.Protocol.Tests.SecureSum;
 public class AggregationSessionTests
 {
     [Test]
+    [Category("Slow")]
     public void The_sum_is_the_integer_sum_of_exactly_the_hospitals_it_names(
         [Values(3, 4, 5, 7, 20)] int n, [Values(32, 64)] int bits)
     {

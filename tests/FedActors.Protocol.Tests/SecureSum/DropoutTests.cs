@@ -19,6 +19,7 @@ public class DropoutTests
             AggregationPhase.Unmasking];
 
     [Test]
+    [Category("Slow")]
     public void Case_22_and_26_silence_from_each_phase_on(
         [Values(3, 4, 5, 7, 10)] int n, [ValueSource(nameof(Phases))] AggregationPhase phase,
             [Values("one", "n-q", "n-q+1")] string how)
@@ -135,6 +136,7 @@ public class DropoutTests
     }
 
     [Test]
+    [Category("Slow")]
     public void The_sum_does_not_depend_on_the_order_of_messages_or_on_who_answers_last() =>
         Gen.Select(Gen.Int[3, 8], Gen.Long, Gen.Bool).Sample((n, seed, wide) =>
         {

@@ -28,7 +28,8 @@ public class SecretsTests
         Assert.That(type.GetFields(Public), Is.Empty);
         Assert.That(type.GetProperties(Public).Select(property => property.PropertyType),
             Is.SubsetOf(new[] { typeof(int), typeof(P256Point), typeof(SitePublicKey), typeof(MaskingPhase),
-                typeof(MaskingLedger), typeof(RoundSpec) }));
+                typeof(MaskingLedger), typeof(RoundSpec), typeof(Span<byte>) }),
+            "no serializer or log can take a span");
         if (type != typeof(PeerKey))
             Assert.That(type.GetMethod("ToString", Public, [])!.DeclaringType, Is.EqualTo(type),
                 "a secret type overrides ToString");

@@ -14,6 +14,7 @@ public class TranscriptTests
     // n = 7: t = 5. Hospital 7 is lost after it shared; its masked vector reaches the hub too late,
     // and a dishonest hub keeps it.
     [Test]
+    [Category("Slow")]
     public void Fewer_colluders_than_the_threshold_recover_no_update(
         [Range(0, 4)] int count, [Values(32, 64)] int bits)
     {

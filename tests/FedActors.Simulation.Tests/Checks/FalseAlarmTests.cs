@@ -15,6 +15,7 @@ public sealed class FalseAlarmTests
         ["table-1", "aspirin-outcomes", "heparin-outcomes", "adjusted", "subgroup", "survival", "score"];
 
     [Test]
+    [Category("Slow")]
     public Task At_most_one_deal_of_the_biopsies_in_twenty_has_a_finding([Values(3, 5, 10, 20)] int hospitals) =>
         DealAsync(DealtPatients.Open(Locate("breast-tumour", "job"), data: null), hospitals);
 

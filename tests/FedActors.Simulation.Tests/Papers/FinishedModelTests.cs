@@ -56,6 +56,7 @@ public sealed class FinishedModelTests : IDisposable
     [TestCase("model.kind = linear-regression, target = sbp")]
     [TestCase("model.kind = softmax, target = sex")]
     [TestCase("model.kind = cox, target { time = days, event = died }")]
+    [Category("Slow")]
     public async Task A_trained_model_gets_the_metric_that_its_training_found_on_the_same_patients(string keys)
     {
         var trained = Run(
@@ -103,6 +104,7 @@ public sealed class FinishedModelTests : IDisposable
     [TestCase("target = sick, inputs = [age]", "age.unit = months", "'age'")]
     [TestCase("target = sick, inputs = [smokes]", "smokes { type = number, minimum = 0, maximum = 9 }", "'smokes'")]
     [TestCase("model.kind = linear-regression, target = age, inputs = [sex]", "age.unit = months", "'age'")]
+    [Category("Slow")]
     public void A_dictionary_that_gives_a_column_another_meaning_is_refused(string keys, string change, string column)
     {
         Run("fit", $"{keys}\n{Dictionary}");

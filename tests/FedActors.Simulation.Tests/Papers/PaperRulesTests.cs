@@ -7,6 +7,7 @@ using FedActors.Reports.Papers;
 namespace FedActors.Simulation.Tests.Papers;
 
 /// <summary>What the analyses with formulas refuse, hide, and warn of.</summary>
+[Category("Slow")]
 public sealed class PaperRulesTests
 {
     private const string Logistic = "analysis = regression, family = binomial";

@@ -12,6 +12,7 @@ public sealed class WeightTests
     [TestCase("poisson", "sick ~ arm + age", "errors = hc0")]
     [TestCase("negative-binomial", "visits ~ arm + age", "errors = model")]
     [TestCase("cox", "Surv(days, died) ~ arm + age", "ties = breslow")]
+    [Category("Slow")]
     public async Task Frequencies_give_the_result_of_repeated_rows(string family, string formula, string more)
     {
         var keys = $"analysis = regression, family = {family}, formula = \"{formula}\", {more}";
