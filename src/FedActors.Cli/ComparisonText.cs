@@ -40,7 +40,8 @@ internal static class ComparisonText
 
     private static void PrintTable(IAnsiConsole console, RunOutcome outcome)
     {
-        var (summary, words) = (outcome.Summary, outcome.Words);
+        var summary = outcome.Summary;
+        var words = outcome.Words;
         var outcomeKind = summary.Federated.Outcome;
         var columns = ComparisonColumns.Of(summary.Federated, words, summary.Test);
         console.WriteLine(

@@ -26,7 +26,8 @@ internal static class LedgerCommands
 
     public static Command Create(Terminal terminal, Option<bool> json)
     {
-        var (ledger, policy) = (Ledger, Policy);
+        var ledger = Ledger;
+        var policy = Policy;
         policy.Required = true;
         var command = new CommandWithExample(
             "create",
@@ -62,7 +63,8 @@ internal static class LedgerCommands
 
     public static Command Status(Terminal terminal, Option<bool> json)
     {
-        var (ledger, policy) = (Ledger, Policy);
+        var ledger = Ledger;
+        var policy = Policy;
         ledger.Required = false;
         var command = new CommandWithExample(
             "status",

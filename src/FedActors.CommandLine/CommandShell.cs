@@ -28,7 +28,10 @@ public sealed class CommandShell
     /// <param name="kept">What an interrupted command keeps, as a sentence.</param>
     public CommandShell(Terminal terminal, RootCommand root, string program, string kept)
     {
-        (_terminal, _root, _program, _kept) = (terminal, root, program, kept);
+        _terminal = terminal;
+        _root = root;
+        _program = program;
+        _kept = kept;
         var help = _root.Options.OfType<HelpOption>().Single();
         help.Action = new HelpWithExample((HelpAction)help.Action!, this);
     }

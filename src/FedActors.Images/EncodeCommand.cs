@@ -161,7 +161,8 @@ internal static class EncodeCommand
 
     private static Action<int> Progress(Terminal terminal, int files)
     {
-        var (started, last) = (terminal.Clock.GetTimestamp(), terminal.Clock.GetTimestamp());
+        var started = terminal.Clock.GetTimestamp();
+        var last = terminal.Clock.GetTimestamp();
         return done =>
         {
             if (terminal.Clock.GetElapsedTime(last) < BetweenLines || done == files)
@@ -193,10 +194,14 @@ internal static class EncodeCommand
         Deviation = Numbers("--deviation", deviation, number => number > 0, 1, 3) ?? own.Deviation,
     };
 
-    private static GreyWindow? WindowOf(string? window) =>
-        Numbers("--window", window, _ => true, 2) is not [var centre, var width] ? null
-        : width > 0 ? new GreyWindow(centre, width)
-        : throw Wrong("--window", window!, "a centre and a width above 0");
+    private static GreyWindow? WindowOf(string? window)
+    {
+        if (Numbers("--window", window, _ => true, 2) is not [var centre, var width])
+            return null;
+        if (width > 0)
+            return new GreyWindow(centre, width);
+        throw Wrong("--window", window!, "a centre and a width above 0");
+    }
 
     private static float[]? Numbers(string option, string? text, Func<float, bool> isAllowed, params int[] counts)
     {

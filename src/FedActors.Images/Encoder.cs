@@ -26,8 +26,14 @@ internal sealed record PixelScale(float[] Mean, float[] Deviation, bool IsBlueFi
     public (float Mean, float Deviation) Of(int channel, int channels) =>
         (Of(Mean, channel, channels), Of(Deviation, channel, channels));
 
-    private static float Of(float[] numbers, int channel, int channels) =>
-        numbers.Length == 1 ? numbers[0] : channels == 1 ? numbers.Average() : numbers[channel];
+    private static float Of(float[] numbers, int channel, int channels)
+    {
+        if (numbers.Length == 1)
+            return numbers[0];
+        if (channels == 1)
+            return numbers.Average();
+        return numbers[channel];
+    }
 }
 
 /// <summary>
@@ -197,12 +203,14 @@ internal sealed class Encoder : IDisposable
     private float[] ToTensor(Picture picture)
     {
         var fitting = (Channels == 1 ? picture.ToGrey() : picture).Resize(Width, Height);
-        var (pixels, values) = (Width * Height, new float[Width * Height * Channels]);
+        var pixels = Width * Height;
+        var values = new float[Width * Height * Channels];
         for (var channel = 0; channel < Channels; channel++)
         {
             var (mean, deviation) = _scale.Of(channel, Channels);
             var place = _scale.IsBlueFirst ? Channels - 1 - channel : channel;
-            var (from, step) = (fitting.Channels == 1 ? 0 : channel, fitting.Channels);
+            var from = fitting.Channels == 1 ? 0 : channel;
+            var step = fitting.Channels;
             var (to, toStep) = _isChannelsLast ? (place, Channels) : (place * pixels, 1);
             for (var i = 0; i < pixels; i++, from += step, to += toStep)
                 values[to] = (fitting.Values[from] - mean) / deviation;

@@ -29,7 +29,9 @@ internal sealed class FeatureTable : IDisposable
     /// it.</exception>
     public FeatureTable(string path, Encoder encoder, string settings)
     {
-        (_path, _partial, _encoder) = (path, path + ".partial", encoder);
+        _path = path;
+        _partial = path + ".partial";
+        _encoder = encoder;
         _database = new DuckDBConnection($"DataSource={_partial}");
         try
         {

@@ -33,7 +33,8 @@ internal static class PreviewCommand
     /// <returns>Null if the picture is missing or cannot be read.</returns>
     internal static byte[]? PngOf(ImageFiles files, string name)
     {
-        var (file, frame) = (Find(files, name), 1);
+        var file = Find(files, name);
+        var frame = 1;
         if (file is null && name.LastIndexOf('#') is > 0 and var mark && int.TryParse(name[(mark + 1)..], out frame))
             file = Find(files, name[..mark]);
         try
@@ -49,9 +50,14 @@ internal static class PreviewCommand
     }
 
     // If a zip was encoded alone, the names do not begin with the zip.
-    private static string? Find(ImageFiles files, string name) => files.Names.Contains(name) ? name
-        : files.Names.Where(one => one.EndsWith($".zip/{name}", StringComparison.Ordinal)).ToList() is [var only] ? only
-        : null;
+    private static string? Find(ImageFiles files, string name)
+    {
+        if (files.Names.Contains(name))
+            return name;
+        if (files.Names.Where(one => one.EndsWith($".zip/{name}", StringComparison.Ordinal)).ToList() is [var only])
+            return only;
+        return null;
+    }
 
     private static byte[] PngOf(Picture picture)
     {

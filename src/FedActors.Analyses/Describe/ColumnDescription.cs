@@ -77,7 +77,8 @@ public sealed record ColumnDescription(
         CountAxis axis, ColumnSummary summary, ImmutableArray<long> bins, CrossTableLine patients)
     {
         // The usual values can lie in several fine bins. So find the fullest range that is as wide as an equal bin.
-        var (edges, width) = (axis.Edges, Histogram.BinWidth(1.001 * summary.Deviation));
+        var edges = axis.Edges;
+        var width = Histogram.BinWidth(1.001 * summary.Deviation);
         var usual = Enumerable.Range(0, edges.Length).Select(first => Enumerable.Range(first, edges.Length - first)
             .Skip(1).TakeWhile(last => edges[last] - edges[first] <= width).Sum(last => bins[last]))
             .Append(bins.Max()).Max();

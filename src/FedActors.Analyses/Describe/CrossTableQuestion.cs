@@ -39,11 +39,13 @@ public sealed record CrossTableQuestion(CountAxis? Target, CountAxis Column) : Q
     {
         var column = records.Table.Find(Column.Input.Column)!;
         var target = Target is null ? null : records.Table.Find(Target.Input.Column)!;
-        var (counts, lastPatient) = (new long[Lines * Width], new int[Lines * Width]);
+        var counts = new long[Lines * Width];
+        var lastPatient = new int[Lines * Width];
         Array.Fill(lastPatient, -1);
         for (var i = 0; i < records.Rows.Length; i++)
         {
-            var (patient, value) = (records.Patients[i], Column.GroupOf(column, records.Rows[i]));
+            var patient = records.Patients[i];
+            var value = Column.GroupOf(column, records.Rows[i]);
             AddToLine(Lines - 1, value, patient);
             if (Target is not null)
                 AddToLine(Target.GroupOf(target!, records.Rows[i]), value, patient);

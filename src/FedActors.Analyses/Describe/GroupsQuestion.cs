@@ -62,7 +62,8 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
 
     public override void Count(Records records, Span<double> into)
     {
-        var (cellOf, counts) = (CellsOf(records.Table), new long[Cells]);
+        var cellOf = CellsOf(records.Table);
+        var counts = new long[Cells];
         var own = new List<int>();
         for (var i = 0; i < records.Rows.Length; i++)
         {

@@ -33,7 +33,8 @@ internal static class Histogram
 
     public static ImmutableArray<double> EdgesOf(ColumnSummary summary)
     {
-        var (middle, width) = (summary.Mean, BinWidth(Math.Max(summary.Deviation, 1e-12)));
+        var middle = summary.Mean;
+        var width = BinWidth(Math.Max(summary.Deviation, 1e-12));
         var edges = Enumerable.Range(0, Bins + 1).Select(k => middle + (k - Bins / 2) * width);
         if (Math.Abs(middle) <= Bins / 2 * width)
         {
@@ -42,7 +43,8 @@ internal static class Histogram
         }
         var tail = TailOf(summary)
             .SelectMany(far => new[] { middle - far * summary.Deviation, middle + far * summary.Deviation });
-        var (first, last) = (Math.Floor(middle - Bins / 2 * width), Math.Ceiling(middle + Bins / 2 * width));
+        var first = Math.Floor(middle - Bins / 2 * width);
+        var last = Math.Ceiling(middle + Bins / 2 * width);
         // A score from 0 to 100 can have a deviation of 50. Such a score also needs a bin for each whole number.
         if (last - first > 2 * Bins && middle is > 0 and < 2 * Bins)
             (first, last) = (0, 2 * Bins);
@@ -84,7 +86,8 @@ internal static class Histogram
     public static double Quantile(CountAxis axis, ImmutableArray<long> counts, double share)
     {
         var known = counts[..^1];
-        var (wanted, below) = (share * known.Sum(), 0L);
+        var wanted = share * known.Sum();
+        var below = 0L;
         for (var g = 0; g < known.Length; g++)
         {
             if (below + known[g] >= wanted && known[g] > 0)

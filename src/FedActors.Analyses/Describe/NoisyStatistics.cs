@@ -56,7 +56,9 @@ internal static class NoisyStatistics
     {
         sum.Clear();
         var cells = questions.Select(question => question.CellsOf(records.Table)).ToArray();
-        var (own, counted, next) = (new Dictionary<int, double>(), new List<int>(), 0);
+        var own = new Dictionary<int, double>();
+        var counted = new List<int>();
+        var next = 0;
         foreach (var patient in patients)
         {
             own.Clear();
@@ -88,7 +90,9 @@ internal static class NoisyStatistics
     {
         var negative = sums.ToArray().Where(count => count < 0).ToList();
         var noise = Math.Max(leastNoise, Math.Sqrt(negative.DefaultIfEmpty().Average(count => count * count)));
-        var (columns, at, fewest) = (ImmutableArray.CreateBuilder<ColumnDescription>(), 0, int.MaxValue);
+        var columns = ImmutableArray.CreateBuilder<ColumnDescription>();
+        var at = 0;
+        var fewest = int.MaxValue;
         var statistics = new PatientStatistics(0, 0, 0, [], [], null) { Noise = Math.Max(1, Math.Round(noise)) };
         foreach (var question in questions)
         {
@@ -101,7 +105,8 @@ internal static class NoisyStatistics
             if (question.Length < fewest)
             {
                 fewest = question.Length;
-                var (patients, leftOut) = (Math.Max(0, all.Sum()), counts.Sum() - all.Sum());
+                var patients = Math.Max(0, all.Sum());
+                var leftOut = counts.Sum() - all.Sum();
                 var isDivided = by.Length > 0 && !question.IsSurvival;
                 statistics = statistics with
                 {
@@ -149,7 +154,8 @@ internal static class NoisyStatistics
     private static ColumnDescription Describe(
         CountAxis axis, ImmutableArray<long> noisy, ImmutableArray<long>[] by, double noise)
     {
-        var (known, missing) = (Math.Max(0, noisy[..^1].Sum()), Math.Max(0, noisy[^1]));
+        var known = Math.Max(0, noisy[..^1].Sum());
+        var missing = Math.Max(0, noisy[^1]);
         if (axis.Edges.IsDefaultOrEmpty)
             return new ColumnDescription(axis.Input.Column, axis.Input.Unit, known, missing,
                 double.NaN, double.NaN, [], [],
@@ -185,7 +191,9 @@ internal static class NoisyStatistics
         double MedianOf(ImmutableArray<long> side)
         {
             var shift = noise * Math.Sqrt((double)Parts / by.Length) / Math.Max(1, side[..^1].Sum());
-            var (low, median, high) = (At(.5 - shift), At(.5), At(.5 + shift));
+            var low = At(.5 - shift);
+            var median = At(.5);
+            var high = At(.5 + shift);
             return shift < .25 && Math.Max(median - low, high - median) < spread / 2 ? median : double.NaN;
 
             double At(double share) => Histogram.Quantile(axis, side, share);

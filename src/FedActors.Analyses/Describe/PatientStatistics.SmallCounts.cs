@@ -91,7 +91,8 @@ public sealed partial record PatientStatistics
         HashSet<int> SmallOf(IEnumerable<long> counts, long total)
         {
             var ascending = counts.Index().Where(one => one.Item > 0).OrderBy(one => one.Item).ToList();
-            var (hidden, rest) = (new HashSet<int>(), total - ascending.Sum(one => one.Item));
+            var hidden = new HashSet<int>();
+            var rest = total - ascending.Sum(one => one.Item);
             foreach (var (place, count) in ascending)
             {
                 // With noise, no count follows from the others.

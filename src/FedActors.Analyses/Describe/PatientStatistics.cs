@@ -66,7 +66,8 @@ public sealed partial record PatientStatistics(
         if (questions[1] is PatientsQuestion described)
         {
             sums = sums[first.Length..];
-            (first, questions) = (described, questions[1..]);
+            first = described;
+            questions = questions[1..];
             (hospitals, patients, records) = PatientsQuestion.Read(sums);
         }
         var summaries = PreparationStatistics.SummariesOf(first.Who, sums);
@@ -82,7 +83,8 @@ public sealed partial record PatientStatistics(
         {
             if (questions[k] is not GroupsQuestion question)
                 continue;
-            var (axis, counts) = (question.Axes[^1], question.Read(sums));
+            var axis = question.Axes[^1];
+            var counts = question.Read(sums);
             if (question.Axes.Length > 1 && axis.Input.Column == first.Who.Target.Time)
             {
                 survival = SurvivalCurve.Of(question, counts);

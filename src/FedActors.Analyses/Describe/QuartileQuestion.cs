@@ -102,7 +102,8 @@ internal sealed record QuartileQuestion(CountAxis? Target, int Group, CountAxis 
 
     private (double Value, double Error) Interpolate(double[] counts, double rank)
     {
-        var (below, above) = (Estimate(counts, Math.Floor(rank)), Estimate(counts, Math.Ceiling(rank)));
+        var below = Estimate(counts, Math.Floor(rank));
+        var above = Estimate(counts, Math.Ceiling(rank));
         var share = rank - Math.Floor(rank);
         return (below.Value + share * (above.Value - below.Value), below.Error + share * (above.Error - below.Error));
     }

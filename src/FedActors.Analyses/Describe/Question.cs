@@ -42,7 +42,8 @@ public abstract record Question
         ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null,
         IReadOnlyCollection<string>? averaged = null)
     {
-        var (asked, train) = (new List<(Question Question, Records Records)>(), records);
+        var asked = new List<(Question Question, Records Records)>();
+        var train = records;
         foreach (var question in questions)
         {
             if (question is PatientsQuestion { GapsIn: null } who)
@@ -128,7 +129,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     {
         var column = records.Table.Find(Input.Column)!;
         var asNumber = Input.Kind != ColumnKind.Category;
-        var (rows, numbers) = (records.InTableOrder.Rows, new double[RowsAtOnce]);
+        var rows = records.InTableOrder.Rows;
+        var numbers = new double[RowsAtOnce];
         var sums = new NumberSums { Known = asNumber ? 0 : rows.Count(row => !column.IsMissing(row)) };
         for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
         {
@@ -189,7 +191,10 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public NumberSums With(ReadOnlySpan<double> numbers)
         {
-            var (known, others, sum, squares) = (Known, Others, Sum, Squares);
+            var known = Known;
+            var others = Others;
+            var sum = Sum;
+            var squares = Squares;
             foreach (var value in numbers)
             {
                 if (double.IsNaN(value))

@@ -53,9 +53,13 @@ public sealed record SurvivalCurve(
     internal static SurvivalCurve Of(GroupsQuestion question, ImmutableArray<long> counts)
     {
         var axis = question.Axes[^1];
-        var (censored, events) = (counts[..axis.Groups], counts.Slice(axis.Groups, axis.Groups));
-        var (atRisk, share) = (censored[..^1].Sum() + events[..^1].Sum(), 1.0);
-        var (times, survival, risks) = (new List<double>(), new List<double>(), new List<long>());
+        var censored = counts[..axis.Groups];
+        var events = counts.Slice(axis.Groups, axis.Groups);
+        var atRisk = censored[..^1].Sum() + events[..^1].Sum();
+        var share = 1.0;
+        var times = new List<double>();
+        var survival = new List<double>();
+        var risks = new List<long>();
         // After the last edge, the interval has no end.
         for (var g = 0; g < axis.Edges.Length && atRisk > 0; g++)
         {

@@ -50,12 +50,18 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     public string? Warning { get; init; }
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
-    public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
-        ? "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
-            + "A job computes the baseline in its last rounds, unless it has noise."
-        : WantedHorizon > Baseline?.Horizon
-        ? Baseline.ExplainShorterHorizon(WantedHorizon.Value)
-        : null;
+    public string? Caveat
+    {
+        get
+        {
+            if (Model.Outcome == OutcomeKind.Survival && Baseline is null)
+                return "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
+                    + "A job computes the baseline in its last rounds, unless it has noise.";
+            if (WantedHorizon > Baseline?.Horizon)
+                return Baseline.ExplainShorterHorizon(WantedHorizon.Value);
+            return null;
+        }
+    }
 
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();

@@ -27,7 +27,8 @@ internal static class ClippedUnit
     [SkipLocalsInit]
     public static void Add(PatientBatch rows, ReadOnlySpan<double> residuals, double clip, Span<double> sum)
     {
-        var (features, scores) = (rows.Patients.Features, residuals.Length / rows.Count);
+        var features = rows.Patients.Features;
+        var scores = residuals.Length / rows.Count;
         Span<double> room = stackalloc double[Stretch];
         var square = sum.Length * Vanished;
         for (var k = 0; k < scores; k++)

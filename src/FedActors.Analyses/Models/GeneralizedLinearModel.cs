@@ -168,7 +168,8 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
     {
         Span<double> scores = stackalloc double[Chunk];
         Span<double> labels = stackalloc double[Chunk];
-        var (lossSum, residualSum) = (Vector512<double>.Zero, Vector512<double>.Zero);
+        var lossSum = Vector512<double>.Zero;
+        var residualSum = Vector512<double>.Zero;
         for (var start = 0; start < batch.Count; start += Chunk)
         {
             var count = Math.Min(Chunk, batch.Count - start);

@@ -49,10 +49,12 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// <param name="sizes">The number of inputs, then the number of neurons in each layer.</param>
     public static ModelLayout Dense(ImmutableArray<int> sizes, OutcomeKind outcome)
     {
-        var (tensors, offset) = (ImmutableArray.CreateBuilder<ModelTensor>(), 0);
+        var tensors = ImmutableArray.CreateBuilder<ModelTensor>();
+        var offset = 0;
         for (var layer = 1; layer < sizes.Length; layer++)
         {
-            var (inputs, outputs) = (sizes[layer - 1], sizes[layer]);
+            var inputs = sizes[layer - 1];
+            var outputs = sizes[layer];
             var weights = checked(inputs * outputs);
             tensors.Add(new ModelTensor(
                 $"layer{layer}.weights", offset, [inputs, outputs], weights, IsRegularized: true)
@@ -73,7 +75,8 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// <exception cref="OverflowException">The model is too large.</exception>
     public static ModelLayout Of(ImmutableArray<string> tensors, OutcomeKind outcome, int outputs)
     {
-        var (found, offset) = (ImmutableArray.CreateBuilder<ModelTensor>(tensors.Length), 0);
+        var found = ImmutableArray.CreateBuilder<ModelTensor>(tensors.Length);
+        var offset = 0;
         foreach (var line in tensors)
         {
             var space = line.LastIndexOf(' ');

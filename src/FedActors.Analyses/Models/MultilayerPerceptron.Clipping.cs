@@ -62,7 +62,8 @@ public sealed unsafe partial class MultilayerPerceptron
     // and then to add it. It is never stored as a whole. The weights do not change.
     private void AddAlone(Memory memory, PatientBatch unit, double clip, Span<double> sum)
     {
-        var (square, factor) = (0.0, 0.0);
+        var square = 0.0;
+        var factor = 0.0;
         MakeDeltas(memory, unit.Slice(0, Math.Min(Chunk, unit.Count)));
         foreach (var isMeasuring in (ReadOnlySpan<bool>)[true, false])
         {
@@ -107,7 +108,8 @@ public sealed unsafe partial class MultilayerPerceptron
             var rows = unit.Slice(at, Math.Min(Chunk, unit.Count - at));
             if (unit.Count > Chunk)
                 MakeDeltas(memory, rows);
-            var (deltas, keep) = (new MatrixView(memory.Deltas(l), layer.Stride, 1), at == 0 ? 0 : 1);
+            var deltas = new MatrixView(memory.Deltas(l), layer.Stride, 1);
+            var keep = at == 0 ? 0 : 1;
             if (first == layer.In)
                 ActivationKernels.AddRows(deltas.At, rows.Count, layer.Stride, memory.Gradient, keep);
             else
@@ -121,7 +123,9 @@ public sealed unsafe partial class MultilayerPerceptron
     private double ClipUnit(Memory memory, PatientBatch rows, int first, int count, ExactSums exact)
     {
         var inputs = rows.Patients.SingleSquaredNorms;
-        var (square, reach, widest) = (0.0, 0.0, 0.0);
+        var square = 0.0;
+        var reach = 0.0;
+        var widest = 0.0;
         for (var row = first; row < first + count; row++)
         {
             var own = RowSquare(memory, row, inputs[rows.RowAt(row)], ref widest);
@@ -161,7 +165,8 @@ public sealed unsafe partial class MultilayerPerceptron
         var sum = 0.0;
         for (var l = 0; l < _layers.Length; l++)
         {
-            var (layer, input) = (_layers[l], memory.Input(l));
+            var layer = _layers[l];
+            var input = memory.Input(l);
             var deltas = new MatrixView(memory.Deltas(l), layer.Stride, 1);
             sum += (ActivationKernels.Dot(input.From(row).At, input.From(other).At, layer.In) + 1)
                 * ActivationKernels.Dot(deltas.From(row).At, deltas.From(other).At, layer.Out);

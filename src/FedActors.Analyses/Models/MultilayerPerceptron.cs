@@ -56,7 +56,8 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
         if (outcome == OutcomeKind.Class && classes is < 2 or > MostOutputs)
             throw new ArgumentException(
                 $"The number of classes must be 2 to {MostOutputs}, not {classes}.", nameof(classes));
-        (_activation, _form) = (activation, form);
+        _activation = activation;
+        _form = form;
         ImmutableArray<int> sizes = [features, .. hidden, Layout.Outputs];
         _layers = new Layer[sizes.Length - 1];
         var offset = 0;
@@ -82,10 +83,12 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
     /// <inheritdoc />
     public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs)
     {
-        var (tensors, values) = (Layout.Tensors, inputs);
+        var tensors = Layout.Tensors;
+        var values = inputs;
         for (var k = 0; k < tensors.Length; k += 2)
         {
-            var (weights, biases) = (tensors[k], tensors[k + 1]);
+            var weights = tensors[k];
+            var biases = tensors[k + 1];
             values = graph.Add(
                 "MatMul", values, graph.Constant(parameters.Slice(weights.Offset, weights.Length), [.. weights.Shape]));
             values = graph.Add(
@@ -141,7 +144,8 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
     /// <exception cref="ArgumentException">A length or the table's features do not fit the model.</exception>
     public void RunSgd(Span<double> parameters, BatchOrder batches, int steps, double rate, double decay)
     {
-        var (keep, step) = ((float)(1 - rate * decay), (float)rate);
+        var keep = (float)(1 - rate * decay);
+        var step = (float)rate;
         for (var taken = 0; taken < steps; taken++)
         {
             var batch = batches.Next();
@@ -268,9 +272,10 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
 
     private void DeltaBelow(Memory memory, int l, int rows)
     {
-        var (layer, below) = (_layers[l], _layers[l - 1]);
-        var (deltas, weights) = (new MatrixView(memory.Deltas(l), layer.Stride, 1),
-            new MatrixView(memory.Weights + layer.Place, layer.Stride, 1));
+        var layer = _layers[l];
+        var below = _layers[l - 1];
+        var deltas = new MatrixView(memory.Deltas(l), layer.Stride, 1);
+        var weights = new MatrixView(memory.Weights + layer.Place, layer.Stride, 1);
         MatrixProduct.Run(
             WholeTiles(rows), layer.In, layer.Out, deltas, weights.Transposed, memory.Deltas(l - 1), below.Stride, 0,
             memory.Scratch, _form);
@@ -354,7 +359,8 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
         public Memory(Layer[] layers, int places)
         {
             _layers = layers;
-            var (widths, widest) = (0, 0);
+            var widths = 0;
+            var widest = 0;
             foreach (var layer in layers)
                 (widths, widest) = (widths + layer.Stride, Math.Max(widest, layer.Out));
             var scratch = MatrixProduct.ScratchLength(Math.Max(widest, Math.Max(Chunk, layers[0].In)));

@@ -46,7 +46,8 @@ public sealed class OnnxGraph
     /// <param name="shape">Empty for a single number.</param>
     public string Constant(ReadOnlySpan<double> values, params ReadOnlySpan<int> shape)
     {
-        var (name, bytes) = (NextName(), new byte[sizeof(double) * values.Length]);
+        var name = NextName();
+        var bytes = new byte[sizeof(double) * values.Length];
         for (var i = 0; i < values.Length; i++)
             BinaryPrimitives.WriteDoubleLittleEndian(bytes.AsSpan(sizeof(double) * i), values[i]);
         var tensor = new Message();
@@ -103,7 +104,8 @@ public sealed class OnnxGraph
 
     private string Whole(long value)
     {
-        var (name, bytes) = (NextName(), new byte[sizeof(long)]);
+        var name = NextName();
+        var bytes = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(bytes, value);
         _constants.Add(new Message().Number(1, 1).Number(2, 7).Text(8, name).Bytes(9, bytes).ToArray());
         return name;

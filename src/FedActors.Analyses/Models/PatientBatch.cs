@@ -11,8 +11,10 @@ public readonly ref struct PatientBatch
 
     private PatientBatch(PatientTable patients, ReadOnlySpan<int> rows, int first, int count, bool isRange)
     {
-        (Patients, Count) = (patients, count);
-        (_first, _isRange) = (first, isRange);
+        Patients = patients;
+        Count = count;
+        _first = first;
+        _isRange = isRange;
         _rows = rows;
     }
 

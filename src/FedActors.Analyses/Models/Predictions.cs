@@ -17,7 +17,8 @@ public sealed record Predictions
     /// <exception cref="ArgumentException">The number of answers does not fit the number of cases.</exception>
     public Predictions(ReadOnlyMemory<double> answers, Outcomes truth)
     {
-        (Answers, Truth) = (answers, truth);
+        Answers = answers;
+        Truth = truth;
         if (answers.Length != truth.Rows * Outputs)
             throw new ArgumentException(
                 $"{truth.Rows} cases need {truth.Rows * Outputs} answers, not {answers.Length}.", nameof(answers));

@@ -55,7 +55,8 @@ internal static unsafe class ActivationKernels
     {
         for (var j = 0; j < count; j += Lanes)
         {
-            var (d, a) = (Vector512.Load(delta + j), Vector512.Load(answers + j));
+            var d = Vector512.Load(delta + j);
+            var a = Vector512.Load(answers + j);
             var slope = activation switch
             {
                 Activation.Tanh => Vector512.FusedMultiplyAdd(-a, a, Vector512<float>.One),

@@ -72,12 +72,14 @@ internal static unsafe class MatrixProduct
             {
                 var rows = Math.Min(height, m - i);
                 var from = a.At + (nint)i * a.Row;
-                var (row, column) = (a.Row, a.Column);
+                var row = a.Row;
+                var column = a.Column;
                 if (rows < height)
                 {
                     PackEdge(k, from, row, column, rows, edge);
                     from = edge;
-                    (row, column) = (1, TileRows);
+                    row = 1;
+                    column = TileRows;
                 }
                 // A whole tile is written directly to C. A tile at an edge is computed in scratch memory and copied.
                 var isWhole = rows == height && columns == width;
@@ -146,19 +148,28 @@ internal static unsafe class MatrixProduct
     private static void Tile512(int k, float* a, nint row, nint column, float* panel, Target target)
     {
         var first = Vector512.Create(target.Start);
-        var (c00, c01) = (first, first);
-        var (c10, c11) = (first, first);
-        var (c20, c21) = (first, first);
-        var (c30, c31) = (first, first);
-        var (c40, c41) = (first, first);
-        var (c50, c51) = (first, first);
-        var (c60, c61) = (first, first);
-        var (c70, c71) = (first, first);
+        var c00 = first;
+        var c01 = first;
+        var c10 = first;
+        var c11 = first;
+        var c20 = first;
+        var c21 = first;
+        var c30 = first;
+        var c31 = first;
+        var c40 = first;
+        var c41 = first;
+        var c50 = first;
+        var c51 = first;
+        var c60 = first;
+        var c61 = first;
+        var c70 = first;
+        var c71 = first;
         var row3 = 3 * row;
         for (var p = 0; p < k; p++, a += column, panel += TileColumns)
         {
             var q = a + 4 * row;
-            var (b0, b1) = (Vector512.LoadAligned(panel), Vector512.LoadAligned(panel + 16));
+            var b0 = Vector512.LoadAligned(panel);
+            var b1 = Vector512.LoadAligned(panel + 16);
             Vector512<float> x;
             x = Vector512.Create(*a);
             c00 = Vector512.FusedMultiplyAdd(x, b0, c00);
@@ -199,13 +210,18 @@ internal static unsafe class MatrixProduct
     private static void Tile256(int k, float* a, nint row, nint column, float* panel, Target target)
     {
         var first = Vector256.Create(target.Start);
-        var (c00, c01) = (first, first);
-        var (c10, c11) = (first, first);
-        var (c20, c21) = (first, first);
-        var (c30, c31) = (first, first);
+        var c00 = first;
+        var c01 = first;
+        var c10 = first;
+        var c11 = first;
+        var c20 = first;
+        var c21 = first;
+        var c30 = first;
+        var c31 = first;
         for (var p = 0; p < k; p++, a += column, panel += TileColumns / 2)
         {
-            var (b0, b1) = (Vector256.LoadAligned(panel), Vector256.LoadAligned(panel + 8));
+            var b0 = Vector256.LoadAligned(panel);
+            var b1 = Vector256.LoadAligned(panel + 8);
             Vector256<float> x;
             x = Vector256.Create(*a);
             c00 = Vector256.FusedMultiplyAdd(x, b0, c00);
@@ -252,7 +268,8 @@ internal static unsafe class MatrixProduct
         public void Put(int i, Vector512<float> left, Vector512<float> right)
         {
             var into = c + i * row;
-            (left, right) = (left - Vector512.Create(start), right - Vector512.Create(start));
+            left = left - Vector512.Create(start);
+            right = right - Vector512.Create(start);
             if (beta != 0)
             {
                 left = Vector512.FusedMultiplyAdd(Vector512.Load(into), Vector512.Create(beta), left);
@@ -266,7 +283,8 @@ internal static unsafe class MatrixProduct
         public void Put(int i, Vector256<float> left, Vector256<float> right)
         {
             var into = c + i * row;
-            (left, right) = (left - Vector256.Create(start), right - Vector256.Create(start));
+            left = left - Vector256.Create(start);
+            right = right - Vector256.Create(start);
             if (beta != 0)
             {
                 left = Vector256.FusedMultiplyAdd(Vector256.Load(into), Vector256.Create(beta), left);

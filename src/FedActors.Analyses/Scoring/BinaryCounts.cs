@@ -31,7 +31,8 @@ internal sealed class BinaryCounts : OutcomeCounts
         var loss = 0.0;
         for (var i = 0; i < scores.Length; i++)
         {
-            var (score, positive) = (scores[i], labels[i] == 1);
+            var score = scores[i];
+            var positive = labels[i] == 1;
             var bin = ScoreHistogram.BinOf(score);
             counts[(positive ? PositivesAt : NegativesAt) + bin]++;
             probability[ScoreHistogram.GroupOf(bin)] += score;
@@ -50,8 +51,11 @@ internal sealed class BinaryCounts : OutcomeCounts
     {
         var sick = counts.Slice(PositivesAt, ScoreHistogram.Bins);
         var healthy = counts.Slice(NegativesAt, ScoreHistogram.Bins);
-        var (positives, negatives) = (TensorPrimitives.Sum(sick), TensorPrimitives.Sum(healthy));
-        var (found, cleared, n) = (counts[FoundAt], counts[ClearedAt], positives + negatives);
+        var positives = TensorPrimitives.Sum(sick);
+        var negatives = TensorPrimitives.Sum(healthy);
+        var found = counts[FoundAt];
+        var cleared = counts[ClearedAt];
+        var n = positives + negatives;
         if (n < 1 || found > positives || cleared > negatives)
             return null;
         Span<long> observed = stackalloc long[Groups];

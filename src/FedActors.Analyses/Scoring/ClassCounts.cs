@@ -55,7 +55,8 @@ internal sealed class ClassCounts(int classes) : OutcomeCounts
     protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
         var rightly = counts.Slice(RightAt, Groups);
-        var (n, right) = (counts[PatientsAt], TensorPrimitives.Sum(rightly));
+        var n = counts[PatientsAt];
+        var right = TensorPrimitives.Sum(rightly);
         if (n < 1 || right > n)
             return null;
         var ranked = new List<Ranks>();

@@ -31,7 +31,9 @@ internal sealed class RealCounts(double unit) : OutcomeCounts
     {
         var labels = truth.Labels;
         (counts[HospitalsAt], counts[PatientsAt]) = (1, answers.Length);
-        var (errors, shifted, squares) = (0.0, 0.0, 0.0);
+        var errors = 0.0;
+        var shifted = 0.0;
+        var squares = 0.0;
         for (var i = 0; i < answers.Length; i++)
         {
             var error = Math.Abs(answers[i] - labels[i]);
@@ -51,7 +53,9 @@ internal sealed class RealCounts(double unit) : OutcomeCounts
 
     protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
-        var (hospitals, n, beyond) = (counts[HospitalsAt], counts[PatientsAt], counts[BeyondAt]);
+        var hospitals = counts[HospitalsAt];
+        var n = counts[PatientsAt];
+        var beyond = counts[BeyondAt];
         var errors = step * Read(counts[ErrorsAt..]);
         var shifted = step * Read(counts[LabelsAt..]);
         var squares = step * Read(counts[SquaresAt..]);

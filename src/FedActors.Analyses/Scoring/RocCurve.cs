@@ -14,13 +14,15 @@ public sealed record RocCurve(ImmutableArray<RocPoint> Points)
     /// <param name="labels">0 or 1, as many as scores. Both occur.</param>
     public static RocCurve Of(ReadOnlySpan<double> scores, ReadOnlySpan<double> labels)
     {
-        var (keys, truth) = (scores.ToArray(), labels.ToArray());
+        var keys = scores.ToArray();
+        var truth = labels.ToArray();
         Array.Sort(keys, truth);
         double positives = labels.Count(1.0);
         var negatives = labels.Length - positives;
         var points = ImmutableArray.CreateBuilder<RocPoint>();
         points.Add(new RocPoint(double.PositiveInfinity, 0, 1));
-        var (found, alarms) = (0, 0);
+        var found = 0;
+        var alarms = 0;
         for (var i = keys.Length - 1; i >= 0; i--)
         {
             (found, alarms) = truth[i] == 1 ? (found + 1, alarms) : (found, alarms + 1);
@@ -35,7 +37,8 @@ public sealed record RocCurve(ImmutableArray<RocPoint> Points)
     public RocPoint At(double specificity)
     {
         var last = Points.Count(point => point.Specificity >= specificity) - 1;
-        var (point, lower) = (Points[last], last + 1 < Points.Length ? Points[last + 1].Threshold : -1);
+        var point = Points[last];
+        var lower = last + 1 < Points.Length ? Points[last + 1].Threshold : -1;
         // Each threshold above the next lower score makes the same decisions.
         return point with
         {

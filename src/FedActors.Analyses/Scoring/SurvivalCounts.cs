@@ -40,8 +40,10 @@ internal sealed class SurvivalCounts(int weightCap) : OutcomeCounts
 
     protected override Metrics? MetricsOf(ReadOnlySpan<long> counts, double step)
     {
-        var (n, events) = (counts[PatientsAt], counts[EventsAt]);
-        var (pairs, halves) = (Joined(counts, PairsAt), Joined(counts, HalvesAt));
+        var n = counts[PatientsAt];
+        var events = counts[EventsAt];
+        var pairs = Joined(counts, PairsAt);
+        var halves = Joined(counts, HalvesAt);
         return n < 1 || events > n || halves > 2 * pairs
             ? null
             : new Metrics

@@ -31,12 +31,16 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
     public double At(double time)
     {
         var place = Times.BinarySearch(time);
-        var (before, after) = (~place - 1, ~place);
-        return place >= 0 ? CumulativeHazard[place]
-            : before < 0 ? 0
-            : after == Times.Length ? CumulativeHazard[before]
-            : double.Lerp(CumulativeHazard[before], CumulativeHazard[after],
-                (time - Times[before]) / (Times[after] - Times[before]));
+        var before = ~place - 1;
+        var after = ~place;
+        if (place >= 0)
+            return CumulativeHazard[place];
+        if (before < 0)
+            return 0;
+        if (after == Times.Length)
+            return CumulativeHazard[before];
+        return double.Lerp(CumulativeHazard[before], CumulativeHazard[after],
+            (time - Times[before]) / (Times[after] - Times[before]));
     }
 
     /// <summary>The warning for a job that asks for a later time than <see cref="Horizon"/>.</summary>
@@ -131,7 +135,9 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     /// <param name="minimum">The baseline ends where fewer are observed.</param>
     public Baseline Read(ReadOnlySpan<double> sums, int minimum)
     {
-        var (times, hazards, left) = (new List<double>(), new List<double>(), new List<long>());
+        var times = new List<double>();
+        var hazards = new List<double>();
+        var left = new List<long>();
         var exposures = WideNumbers.Read(sums[SpentAt..Length]) ?? throw Minimiser.RefuseScale("large");
         var observed = Array.FindLastIndex(exposures, spent => spent > 0) + 1;
         var hazard = 0.0;

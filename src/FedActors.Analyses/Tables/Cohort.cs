@@ -137,7 +137,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             .Take(2).ToList() is [>= Enough and var most, var next] && most > 10 * next)
             notes.Add($"One id in the column patient has {most:#,0} records, and no other has more than {next:#,0}. "
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
-        var (tests, trains) = (new bool[patients], new bool[patients]);
+        var tests = new bool[patients];
+        var trains = new bool[patients];
         var isHeldOut = roles.HeldOutColumn is not null ? []
             : roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words)
             : holdout.HoldsOut(rowKeys!);
@@ -239,7 +240,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
 
     private static bool[] AtSeveralHospitals(int[] patientOf, int patients, Func<int, int> hospitalAt)
     {
-        var (firstOf, isAtSeveral) = (new int[patients], new bool[patients]);
+        var firstOf = new int[patients];
+        var isAtSeveral = new bool[patients];
         for (var row = 0; row < patientOf.Length; row++)
         {
             ref var first = ref firstOf[patientOf[row]];
@@ -267,7 +269,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     private static int TellApart(UInt128[] keys, Func<int, int> groupAt)
     {
         using var hash = NewHash();
-        var (seen, copies) = (new Dictionary<(int Group, UInt128 Key), UInt128>(), 0);
+        var seen = new Dictionary<(int Group, UInt128 Key), UInt128>();
+        var copies = 0;
         for (var row = 0; row < keys.Length; row++)
         {
             ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(

@@ -68,7 +68,8 @@ public static partial class ColumnChecks
     /// <param name="records">The hospital's training records.</param>
     public static IEnumerable<string> ListSuspicions(Preparation preparation, Records records)
     {
-        var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
+        var rows = records.InTableOrder.Rows;
+        var firstRows = records.FirstRows;
         return from input in preparation.Inputs
                let column = records.Table.Find(input.Column)!
                let why = Suspicion(column, preparation.Target, records.Table, rows, firstRows)
@@ -90,7 +91,8 @@ public static partial class ColumnChecks
         if (column.IsText || texts is [])
             return null;
         // 191.500 has become 191.5.
-        var (hasThreeDigits, isAny) = (column.HadPoints, false);
+        var hasThreeDigits = column.HadPoints;
+        var isAny = false;
         for (var row = 0; row < table.Rows; row++)
         {
             var value = Math.Abs(column.Number(row));
@@ -125,12 +127,15 @@ public static partial class ColumnChecks
     public static string DateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
 
     /// <summary>What to do about a column of dates or times.</summary>
-    public static string DateAdvice(Column column) =>
-        !column.HoldsDates ? "The dates are text. 'fedactors data describe' shows how to convert them."
-        : DateKind(column) == "time"
-            ? $"Compute a number in the query. This gives minutes: extract(epoch FROM {Sql.Name(column.Name)}) / 60."
-        : $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
+    public static string DateAdvice(Column column)
+    {
+        if (!column.HoldsDates)
+            return "The dates are text. 'fedactors data describe' shows how to convert them.";
+        if (DateKind(column) == "time")
+            return $"Compute a number in the query. This gives minutes: extract(epoch FROM {Sql.Name(column.Name)}) / 60.";
+        return $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
             + "In PostgreSQL, subtract two dates.";
+    }
 
     /// <summary>Whether a column with this name usually has 1 for patients without an event. CNSR is the name in
     /// CDISC. The tables of R have a column cens in which 1 is the event.</summary>
@@ -213,7 +218,10 @@ public static partial class ColumnChecks
         if (target.Kind is not (OutcomeKind.Binary or OutcomeKind.Survival)
             || table.Find(target.Name) is not { } labels)
             return null;
-        var (equal, unequal, positive, hasWords) = (0, 0, 0, column.HoldsWords);
+        var equal = 0;
+        var unequal = 0;
+        var positive = 0;
+        var hasWords = column.HoldsWords;
         foreach (var row in rows.Where(row => !column.IsMissing(row) && labels.Number(row) is 0 or 1))
         {
             var value = hasWords ? column.Code(row) : column.Number(row);
@@ -242,7 +250,8 @@ public static partial class ColumnChecks
     /// <summary>Which columns of a hospital no model can learn from, one sentence each.</summary>
     public static IEnumerable<string> Useless(Records records)
     {
-        var (rows, firstRows) = (records.InTableOrder.Rows, records.FirstRows);
+        var rows = records.InTableOrder.Rows;
+        var firstRows = records.FirstRows;
         foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && !one.HoldsPaths))
         {
             var values = rows.Where(row => !column.IsMissing(row))
@@ -369,15 +378,19 @@ public static partial class ColumnChecks
 
     public static bool IsNumberOfPerson(Column column, int[] rows)
     {
-        var (seen, least, most) = (new HashSet<double>(), double.PositiveInfinity, double.NegativeInfinity);
-        var (missing, repeated) = (0, 0);
+        var seen = new HashSet<double>();
+        var least = double.PositiveInfinity;
+        var most = double.NegativeInfinity;
+        var missing = 0;
+        var repeated = 0;
         foreach (var row in rows)
         {
             var value = column.Number(row);
             if (double.IsNaN(value) ? ++missing > rows.Length / 10
                 : value != Math.Floor(value) || !seen.Add(value) && ++repeated > rows.Length / 50)
                 return false;
-            (least, most) = (double.MinNumber(least, value), double.MaxNumber(most, value));
+            least = double.MinNumber(least, value);
+            most = double.MaxNumber(most, value);
         }
         return HospitalChecks.IsPatientName(column.Name) || NameOfId().IsMatch(column.Name)
             || most - least < (double)seen.Count * seen.Count / Different / (1 + repeated);
@@ -410,7 +423,8 @@ public static partial class ColumnChecks
     // Whether only the patients with one label have a value, such as a cause of death.
     private static bool GapsTellTarget(Column column, Column labels, int[] rows)
     {
-        var (known, missing) = (new int[2], new int[2]);
+        var known = new int[2];
+        var missing = new int[2];
         foreach (var row in rows)
         {
             if (labels.Number(row) is 0 or 1)
@@ -434,7 +448,8 @@ public static partial class ColumnChecks
     // Whether thresholds divide the labels without an error.
     private static bool TellsTarget(Column column, IEnumerable<(int Row, double Label)> labelled)
     {
-        var (ranges, count) = (new Dictionary<double, (double Least, double Most)>(), 0);
+        var ranges = new Dictionary<double, (double Least, double Most)>();
+        var count = 0;
         foreach (var (row, label) in labelled.Where(one => !double.IsNaN(column.Number(one.Row))))
         {
             var value = column.Number(row);

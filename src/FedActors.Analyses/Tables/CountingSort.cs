@@ -15,7 +15,8 @@ internal static class CountingSort
     /// <param name="groupOf">The group of each entry: at least 0, and less than <paramref name="groups"/>.</param>
     public static int[] OrderOf(int[] groupOf, int groups)
     {
-        var (next, order) = (new int[groups + 1], new int[groupOf.Length]);
+        var next = new int[groups + 1];
+        var order = new int[groupOf.Length];
         foreach (var group in groupOf)
             next[group + 1]++;
         for (var group = 0; group < groups; group++)

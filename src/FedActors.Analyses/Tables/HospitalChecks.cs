@@ -124,7 +124,8 @@ public static partial class HospitalChecks
         var values = sample.Select(column.Number).Where(double.IsFinite).Distinct().Take(FewNumbers + 1).ToList();
         if (values.Count > FewNumbers)
             return null;
-        var (codes, rowsOf) = (new List<int>(), new List<(string, int[])>());
+        var codes = new List<int>();
+        var rowsOf = new List<(string, int[])>();
         foreach (var (hospital, rows) in hospitals)
         {
             rowsOf.Add((hospital, [.. Enumerable.Range(codes.Count, Math.Min(Sample, rows.Length))]));

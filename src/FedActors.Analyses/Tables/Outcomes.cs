@@ -17,7 +17,12 @@ public sealed class Outcomes
         double[]? entries = null)
     {
         _entries = entries ?? [];
-        (Kind, Classes, Unit, _labels, _times, _strata) = (kind, classes, unit, labels, times, strata);
+        Kind = kind;
+        Classes = classes;
+        Unit = unit;
+        _labels = labels;
+        _times = times;
+        _strata = strata;
         (_riskOrder, _riskRank) = kind == OutcomeKind.Survival ? RiskOrderOf(times, strata) : ([], []);
     }
 

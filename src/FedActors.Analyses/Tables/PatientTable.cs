@@ -52,7 +52,9 @@ public sealed class PatientTable
                 nameof(values));
         if (values.Count > 0 && !TensorPrimitives.IsFiniteAll<double>(values))
             throw new ArgumentException("A value is not finite.", nameof(values));
-        (FeatureNames, _values, Outcomes) = (features, values, outcomes);
+        FeatureNames = features;
+        _values = values;
+        Outcomes = outcomes;
         if (unitOfRow is not null)
             (_unitOfRow, _unitStarts) = (unitOfRow, StartsOf(unitOfRow, outcomes.Rows));
     }
@@ -179,7 +181,8 @@ public sealed class PatientTable
         if (parts.Zip(parts.Skip(1), (one, next) => one.Array == next.Array && one.Offset + one.Count == next.Offset)
             .All(isAdjacent => isAdjacent))
             return new(parts[0].Array!, parts[0].Offset, length);
-        var (values, at) = (new double[length], 0);
+        var values = new double[length];
+        var at = 0;
         foreach (var part in parts)
         {
             part.CopyTo(values, at);

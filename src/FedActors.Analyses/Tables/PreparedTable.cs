@@ -109,19 +109,25 @@ public static class PreparedTable
         Preparation preparation, Records records, Outcomes outcomes, ArraySegment<double> values, string where)
     {
         var names = preparation.Inputs.SelectMany(input => input.Inputs).ToArray();
-        var (rows, places, width) = (records.InTableOrder.Rows, records.InTableOrder.Places, names.Length);
-        var (fills, shares, at) = (new List<Fill>(), new List<(int, double)>(), 0);
+        var rows = records.InTableOrder.Rows;
+        var places = records.InTableOrder.Places;
+        var width = names.Length;
+        var fills = new List<Fill>();
+        var shares = new List<(int, double)>();
+        var at = 0;
         foreach (var input in preparation.Inputs)
         {
             shares.AddRange(input.Shares.Take(input.Inputs.Length).Select((share, k) => (at + k, share)));
-            var (column, first) = (records.Table.Find(input.Column)!, at);
+            var column = records.Table.Find(input.Column)!;
+            var first = at;
             fills.Add(input.Kind == ColumnKind.Number
                 ? (some, inputs) => FillNumbers(input, column, first, width, some, inputs)
                 : CategoryFillOf(input, column, first, width));
             at += input.Inputs.Length;
         }
         // A thread fills the rows of one part in a small buffer. Then it copies each whole row to its place.
-        var (step, parts) = (Math.Min(RowsInPart, rows.Length), (rows.Length + RowsInPart - 1) / RowsInPart);
+        var step = Math.Min(RowsInPart, rows.Length);
+        var parts = (rows.Length + RowsInPart - 1) / RowsInPart;
         Parallel.For(0, parts, () => new double[step * width], (part, _, inputs) =>
         {
             var some = rows.AsSpan(part * step, Math.Min(step, rows.Length - part * step));
@@ -157,23 +163,30 @@ public static class PreparedTable
             value = Transformed(input, value);
     }
 
-    private static double Transformed(InputPlan input, double value) =>
-        value < input.Minimum || value > input.Maximum ? double.NaN
-        : input.Transform == Transform.None ? value
-        : value > 0 ? Math.Log(value)
-        : double.NaN;
+    private static double Transformed(InputPlan input, double value)
+    {
+        if (value < input.Minimum || value > input.Maximum)
+            return double.NaN;
+        if (input.Transform == Transform.None)
+            return value;
+        if (value > 0)
+            return Math.Log(value);
+        return double.NaN;
+    }
 
     // Code that is compiled ahead calls a method for each small step, such as Math.Abs.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void FillNumbers(
         InputPlan input, Column column, int at, int width, ReadOnlySpan<int> rows, Span<double> inputs)
     {
-        var (centre, scale) = (input.Centre!.Value, input.Scale!.Value);
+        var centre = input.Centre!.Value;
+        var scale = input.Scale!.Value;
         Span<double> numbers = stackalloc double[RowsInPart];
         NumbersOf(input, column, rows, numbers[..rows.Length]);
         for (var i = 0; i < rows.Length; i++)
         {
-            var (number, place) = (numbers[i], i * width + at);
+            var number = numbers[i];
+            var place = i * width + at;
             if (double.IsNaN(number))
             {
                 number = input.Fill;
@@ -186,14 +199,19 @@ public static class PreparedTable
 
     // The hub chooses centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static double Scaled(double number, double centre, double scale) =>
-        (number - centre) / scale is var value && Math.Abs(value) <= Largest ? value
-        : double.IsNaN(value) ? 0
-        : Math.CopySign(Largest, value);
+    private static double Scaled(double number, double centre, double scale)
+    {
+        if ((number - centre) / scale is var value && Math.Abs(value) <= Largest)
+            return value;
+        if (double.IsNaN(value))
+            return 0;
+        return Math.CopySign(Largest, value);
+    }
 
     private static Fill CategoryFillOf(InputPlan input, Column column, int at, int width)
     {
-        var (codes, length) = (CodesOf(input, column), input.Inputs.Length);
+        var codes = CodesOf(input, column);
+        var length = input.Inputs.Length;
         return (rows, inputs) =>
         {
             for (var i = 0; i < rows.Length; i++)
@@ -261,7 +279,8 @@ public static class PreparedTable
         }
         var column = records.Table.Find(target.Column.Length > 0 ? target.Column : target.Event)!;
         var labels = new double[records.Rows.Length];
-        var (rows, places) = (records.InTableOrder.Rows, records.InTableOrder.Places);
+        var rows = records.InTableOrder.Rows;
+        var places = records.InTableOrder.Places;
         for (var i = 0; i < rows.Length; i++)
             labels[places[i]] = target.Kind switch
             {

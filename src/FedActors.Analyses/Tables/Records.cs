@@ -39,7 +39,9 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     {
         var all = parts.ToList();
         int[] rows = [.. all.SelectMany(one => one.Rows)];
-        var (patients, next, before) = (new int[rows.Length], 0, 0);
+        var patients = new int[rows.Length];
+        var next = 0;
+        var before = 0;
         foreach (var one in all)
         {
             foreach (var patient in one.Patients)
@@ -67,7 +69,8 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
         if (!kept.AsSpan().Contains(false))
             return this;
         var own = Enumerable.Range(0, Rows.Length).Where(i => kept[i]).ToArray();
-        var (patients, number) = (new int[own.Length], -1);
+        var patients = new int[own.Length];
+        var number = -1;
         for (var i = 0; i < own.Length; i++)
             patients[i] = i > 0 && Patients[own[i]] == Patients[own[i - 1]] ? number : ++number;
         return new Records(Table, Array.ConvertAll(own, i => Rows[i]), patients);
@@ -88,8 +91,10 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
         var entry = time is not null && preparation.Target.Start is { } start ? Table.Find(start) : null;
         if (Array.TrueForAll(InTableOrder.Rows, row => WhyNot(row).Length == 0))
             return this;
-        var (rows, patients) = (new List<int>(Rows.Length), new List<int>(Rows.Length));
-        var (last, number) = (-1, -1);
+        var rows = new List<int>(Rows.Length);
+        var patients = new List<int>(Rows.Length);
+        var last = -1;
+        var number = -1;
         for (int i = 0, next; i < Rows.Length; i = next)
         {
             var reason = "";

@@ -189,7 +189,8 @@ public sealed partial class Column
     {
         if (_range is not null)
             return _range;
-        var (least, most) = (double.NaN, double.NaN);
+        var least = double.NaN;
+        var most = double.NaN;
         foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
         {
             var numbers = block.AsSpan(0, Math.Min(block.Length, all - k * RowsInBlock));
@@ -218,10 +219,14 @@ public sealed partial class Column
     }
 
     /// <summary>The value of a row as text; null if it is missing.</summary>
-    public string? Text(int row) =>
-        _numbers is null ? _codes[row] < 0 ? null : Words[_codes[row]]
-        : IsMissing(row) ? null
-        : Number(row).ToString("R", CultureInfo.InvariantCulture);
+    public string? Text(int row)
+    {
+        if (_numbers is null)
+            return _codes[row] < 0 ? null : Words[_codes[row]];
+        if (IsMissing(row))
+            return null;
+        return Number(row).ToString("R", CultureInfo.InvariantCulture);
+    }
 
     public bool IsMissing(int row) => _numbers is null ? _codes[row] < 0 : double.IsNaN(Number(row));
 

@@ -65,10 +65,13 @@ public static class LocalTraining
         TrainingScratch scratch,
         Action? onStep = null)
     {
-        var (loss, cause) = (double.PositiveInfinity, (Exception?)null);
+        var loss = double.PositiveInfinity;
+        var cause = (Exception?)null;
         // The largest number of steps known to succeed, and the smallest known to fail.
         var steps = plan.LocalSteps;
-        var (good, bad, next) = (0, steps + 1, steps);
+        var good = 0;
+        var bad = steps + 1;
+        var next = steps;
         while (next > 0)
         {
             try
@@ -85,7 +88,8 @@ public static class LocalTraining
             // The values of a patient may have caused the failure. A cancelled round needs no update.
             catch (Exception e) when (e is not OperationCanceledException)
             {
-                (bad, cause) = (next, e);
+                bad = next;
+                cause = e;
             }
             next = bad - good == 1 ? good : (good + bad) / 2;
         }

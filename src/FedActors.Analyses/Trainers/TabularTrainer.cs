@@ -163,7 +163,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
             update.Span.Clear();
             return ValueTask.FromResult(TrainingResult.WithoutPatients);
         }
-        var (job, model, scratch) = (task.Job, Model, Idle.TryTake(out var idle) ? idle : new());
+        var job = task.Job;
+        var model = Model;
+        var scratch = Idle.TryTake(out var idle) ? idle : new();
         try
         {
             var element = job.Model.Element;

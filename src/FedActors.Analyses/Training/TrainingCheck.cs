@@ -137,8 +137,8 @@ public static class TrainingCheck
     {
         if (job.Job.Cohort.Fraction < 1)
             return null;
-        var (cap, counted) = (job.SecureAggregation.WeightCap,
-            rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight));
+        var cap = job.SecureAggregation.WeightCap;
+        var counted = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
         return cap >= UsualCap && counted > cap && counted < 0.99 * job.Patients
             ? new Fault(TrainingFaults.WeightCapped,
                 $"No round counted more than {counted:#,0} of the job's {job.Patients:#,0} patients. Probably a "

@@ -17,8 +17,10 @@ public static class BracketedRoot
     /// <param name="tolerance">Relative, at least 1e-15.</param>
     public static double NotAbove(Func<double, double> function, double above, double notAbove, double tolerance)
     {
-        var (a, b) = (above, notAbove);
-        var (fa, fb) = (function(a), function(b));
+        var a = above;
+        var b = notAbove;
+        var fa = function(a);
+        var fb = function(b);
         if (!(fa > 0) || !(fb <= 0))
             throw new ArgumentException(
                 $"The function must be above 0 at {a} and at most 0 at {b}, but is {fa} and {fb}.");
@@ -35,9 +37,11 @@ public static class BracketedRoot
             var (c, fc) = fx > 0 == fa > 0 ? (a, fa) : (b, fb);
             if (fx > 0 != fa > 0)
                 (b, fb) = (a, fa);
-            (a, fa) = (x, fx);
+            a = x;
+            fa = fx;
 
-            var (xi, phi) = ((a - b) / (c - b), (fa - fb) / (fc - fb));
+            var xi = (a - b) / (c - b);
+            var phi = (fa - fb) / (fc - fb);
             t = phi * phi < xi && (1 - phi) * (1 - phi) < 1 - xi
                 ? fa / (fb - fa) * (fc / (fb - fc)) + (c - a) / (b - a) * (fa / (fc - fa)) * (fb / (fc - fb))
                 : 0.5;

@@ -50,7 +50,9 @@ public sealed class FastFourierTransform
             for (var start = 0; start < Length; start += 2 * half)
                 for (int j = start, k = 0; j < start + half; j++, k += stride)
                 {
-                    var (x, y, w) = (values[j], values[j + half], _twiddles[k]);
+                    var x = values[j];
+                    var y = values[j + half];
+                    var w = _twiddles[k];
                     var turned = new Complex(
                         y.Real * w.Real - y.Imaginary * w.Imaginary, y.Real * w.Imaginary + y.Imaginary * w.Real);
                     values[j] = x + turned;

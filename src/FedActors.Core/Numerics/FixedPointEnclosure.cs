@@ -15,15 +15,19 @@ internal readonly record struct FixedPointEnclosure(BigInteger Low, BigInteger H
         var halvings = 0;
         while (2 * exponent.Numerator > exponent.Denominator << halvings)
             halvings++;
-        var (numerator, denominator) = (exponent.Numerator, exponent.Denominator << halvings);
+        var numerator = exponent.Numerator;
+        var denominator = exponent.Denominator << halvings;
         var one = BigInteger.One << bits;
-        var (low, high) = (one, one);
-        var (termLow, termHigh) = (one, one);
+        var low = one;
+        var high = one;
+        var termLow = one;
+        var termHigh = one;
         for (var k = 1; termLow > 0; k++)
         {
             termLow = termLow * numerator / (denominator * k);
             termHigh = termHigh * numerator / (denominator * k) + 1;
-            (low, high) = (low + termLow, high + termHigh);
+            low = low + termLow;
+            high = high + termHigh;
         }
         // The first omitted term is below one unit, and each later term is at most half of the one before: two units
         // cover all.

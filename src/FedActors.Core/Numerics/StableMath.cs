@@ -21,7 +21,11 @@ public static class StableMath
     public static double Log1p(double x)
     {
         var y = 1 + x;
-        return y == 1 ? x : double.IsPositiveInfinity(y) ? double.PositiveInfinity : Math.Log(y) * (x / (y - 1));
+        if (y == 1)
+            return x;
+        if (double.IsPositiveInfinity(y))
+            return double.PositiveInfinity;
+        return Math.Log(y) * (x / (y - 1));
     }
 
     /// <summary>ln(1 + exp(<paramref name="x"/>)), without overflow.</summary>

@@ -27,7 +27,8 @@ public static class AnalyticGaussian
     {
         PrivacyRange.Require([.. PrivacyRange.Epsilon(epsilon), .. PrivacyRange.Delta(delta)]);
         var target = Math.Log(delta);
-        var (low, high) = (1.0, 1.0);
+        var low = 1.0;
+        var high = 1.0;
         while (LogDelta(epsilon, 1 / low) <= target)
             low /= 2;
         while (LogDelta(epsilon, 1 / high) > target)
@@ -60,7 +61,8 @@ public static class AnalyticGaussian
             throw new ArgumentOutOfRangeException(nameof(epsilon), epsilon, "Epsilon must be at least 0.");
         RequireMu(mu);
         // b has an error of a few units in the last place of epsilon/mu and of mu. Delta has b times that error.
-        var (b, larger) = (epsilon / mu - mu / 2, epsilon / mu + mu / 2);
+        var b = epsilon / mu - mu / 2;
+        var larger = epsilon / mu + mu / 2;
         return Math.Min(1, Math.Exp(LogDelta(epsilon, mu)) * (RoundUp + 4.5e-16 * Math.Abs(b) * larger));
     }
 

@@ -13,7 +13,8 @@ internal static class BinomialExcess
     /// <param name="logExcess">ln of the amount by which the k-th term exceeds 1, for k = 2..order.</param>
     public static double LogMoment(double rate, int order, Func<int, double> logExcess)
     {
-        var (logRate, logRest) = (Math.Log(rate), StableMath.Log1p(-rate));
+        var logRate = Math.Log(rate);
+        var logRest = StableMath.Log1p(-rate);
         var terms = order - 1 <= 1024 ? stackalloc double[order - 1] : new double[order - 1];
         var logChoose = Math.Log(order);
         var peak = double.NegativeInfinity;

@@ -29,7 +29,8 @@ internal readonly record struct BoundedFactor(double Real, double Imaginary, dou
     /// <summary>Raises the factor to a power by repeated squaring.</summary>
     public BoundedFactor Power(long exponent)
     {
-        var (power, square) = (One, this);
+        var power = One;
+        var square = this;
         for (; exponent > 0; exponent >>= 1, square = exponent > 0 ? square.Times(square) : square)
             if ((exponent & 1) == 1)
                 power = power.Times(square);

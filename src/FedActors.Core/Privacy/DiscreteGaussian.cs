@@ -53,7 +53,8 @@ public sealed class DiscreteGaussian
         while (variance.Numerator >= variance.Denominator << 2 * _scaleBits + 13)
             _scaleBits++;
         var small = new Rational(variance.Numerator, variance.Denominator << 2 * _scaleBits);
-        (_numeratorScale, _denominator) = ((UInt128)variance.Denominator, 2 * (UInt128)variance.Numerator);
+        _numeratorScale = (UInt128)variance.Denominator;
+        _denominator = 2 * (UInt128)variance.Numerator;
         _halfInverse = _scaleBits == 0 ? 0 : (ulong)((small.Denominator << 31) / small.Numerator);
         _surelyKept = [.. Enumerable.Range(0, HalfNormal(small, 128).Length).Select(SurelyKept)];
         _table = new DyadicTable(bits => WithTests(HalfNormal(small, bits)), stride: 2);
@@ -113,7 +114,8 @@ public sealed class DiscreteGaussian
         // can work on several draws at once.
         Span<ushort> ofRest = stackalloc ushort[Stretch + MarksAtOnce];
         Span<ushort> again = stackalloc ushort[Stretch + MarksAtOnce];
-        var (rests, repeats) = (0, 0);
+        var rests = 0;
+        var repeats = 0;
         for (var (block, at) = (0, 0); at < count; block++, at += GaussianBlock.Size)
         {
             var wanted = count - at < GaussianBlock.Size ? (1UL << count - at) - 1 : ulong.MaxValue;
@@ -176,9 +178,12 @@ public sealed class DiscreteGaussian
     {
         // The first word has 13 bits for x and its kind, the sign, and y in the lowest bits. The second word is for the
         // test.
-        var (word, coin) = (words.Next(), words.Next());
+        var word = words.Next();
+        var coin = words.Next();
         var drawn = _table.DrawRest(word, words);
-        var (x, isTested, y) = (drawn >> 1, (ulong)drawn & 1, Lowest(word));
+        var x = drawn >> 1;
+        var isTested = (ulong)drawn & 1;
+        var y = Lowest(word);
         value = Signed(x, word);
         if (value == 0 && (word >> SignPlace & 1) != 0)
             return 1;
@@ -248,7 +253,8 @@ public sealed class DiscreteGaussian
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (long Least, long Most) Gamma(int x, long y)
     {
-        var (part, twice) = ((ulong)(y << 16 >> _scaleBits), (ulong)x << 17);
+        var part = (ulong)(y << 16 >> _scaleBits);
+        var twice = (ulong)x << 17;
         return ((long)(checked(part * (part + twice) * _halfInverse) >> 32),
             (long)(checked((part + 1) * (part + 1 + twice) * (_halfInverse + 1)) >> 32) + 1);
     }
@@ -281,7 +287,9 @@ public sealed class DiscreteGaussian
                 return false;
             if (scaled - lower >= denominator)
                 return true;
-            (numerator, digit, bits) = (scaled - lower, Digit(words), TestBits);
+            numerator = scaled - lower;
+            digit = Digit(words);
+            bits = TestBits;
         }
         return true;
     }

@@ -76,7 +76,8 @@ public abstract record DpEvent
         {
             get
             {
-                var (shareVariance, sum) = (Sigma * Sigma / Shares, 0.0);
+                var shareVariance = Sigma * Sigma / Shares;
+                var sum = 0.0;
                 for (var k = 1; k < Shares; k++)
                     sum += Math.Exp(-2 * Math.PI * Math.PI * shareVariance * k / (k + 1.0));
                 return 10 * sum;

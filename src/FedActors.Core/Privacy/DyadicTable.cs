@@ -33,7 +33,8 @@ internal sealed class DyadicTable
     /// first 255 of them.</param>
     public DyadicTable(Func<int, FixedPointEnclosure[]> cumulative, int stride = 1)
     {
-        (_cumulative, _stride) = (cumulative, stride);
+        _cumulative = cumulative;
+        _stride = stride;
         var sums = cumulative(128);
         for (var value = 0; value < sums.Length && value / stride < Rest; value += stride)
         {
@@ -78,7 +79,8 @@ internal sealed class DyadicTable
     private void Fill()
     {
         var left = _counts.ToArray();
-        var (lacking, abundant) = (new Stack<int>(), new Stack<int>());
+        var lacking = new Stack<int>();
+        var abundant = new Stack<int>();
         for (var value = 0; value < Columns; value++)
             (left[value] < Height ? lacking : abundant).Push(value);
         while (lacking.TryPop(out var column))

@@ -111,8 +111,10 @@ internal static class GaussianBlock
     private static (ulong OfRest, ulong MinusZero) Finish(
         ref byte symbols, int scaleBits, ref byte from, ref long to)
     {
-        var (upperBits, lowerBits) = (Math.Min(scaleBits, UpperBits), Math.Max(0, scaleBits - UpperBits));
-        var (upperMask, lowerMask) = ((1 << upperBits) - 1, (1 << lowerBits) - 1);
+        var upperBits = Math.Min(scaleBits, UpperBits);
+        var lowerBits = Math.Max(0, scaleBits - UpperBits);
+        var upperMask = (1 << upperBits) - 1;
+        var lowerMask = (1 << lowerBits) - 1;
         ref var words = ref Unsafe.As<byte, short>(ref Unsafe.Add(ref from, 2 * Size));
         for (var lane = 0; lane < Size; lane += Lanes)
         {
@@ -156,7 +158,8 @@ internal static class GaussianBlock
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Find(ref short words, int mask, int word)
     {
-        var (seen, wanted) = (Vector512.Create((short)mask), Vector512.Create((short)word));
+        var seen = Vector512.Create((short)mask);
+        var wanted = Vector512.Create((short)word);
         return Vector512.Equals(Vector512.LoadUnsafe(ref words) & seen, wanted).ExtractMostSignificantBits()
             | Vector512.Equals(Vector512.LoadUnsafe(ref words, Size / 2) & seen, wanted).ExtractMostSignificantBits()
             << Size / 2;

@@ -40,7 +40,8 @@ internal sealed class InversionTable
         (_low, _high) = ([.. thresholds.Select(t => Clamp(t.Low))], [.. thresholds.Select(t => Clamp(t.High))]);
         for (var (cell, candidate) = (0, 0); cell < _guide.Length; cell++)
         {
-            var (from, to) = ((UInt128)cell << 128 - GuideBits, (UInt128)(cell + 1) << 128 - GuideBits);
+            var from = (UInt128)cell << 128 - GuideBits;
+            var to = (UInt128)(cell + 1) << 128 - GuideBits;
             // The last cell ends at 2^128. All earlier thresholds are below that.
             while (candidate < _low.Length - 1 && _high[candidate] <= from)
                 candidate++;
@@ -72,7 +73,8 @@ internal sealed class InversionTable
     {
         while (true)
         {
-            (uniform, bits) = (uniform << 64 | words.Next(), bits + 64);
+            uniform = uniform << 64 | words.Next();
+            bits = bits + 64;
             var thresholds = _cumulative(bits);
             var value = Array.FindIndex(thresholds, threshold => uniform < threshold.High);
             if (value >= 0 && uniform + 1 <= thresholds[value].Low)

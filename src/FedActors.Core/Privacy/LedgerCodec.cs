@@ -77,7 +77,8 @@ public static class LedgerCodec
     /// <param name="length">Length of the record in bytes, or 0 if the record is not complete.</param>
     public static Reading Read(ReadOnlySpan<byte> bytes, out LedgerRecord? record, out int length)
     {
-        (record, length) = (null, 0);
+        record = null;
+        length = 0;
         if (bytes.Length < 4)
             return Reading.CutOff;
         var size = BinaryPrimitives.ReadInt32BigEndian(bytes);
@@ -93,7 +94,8 @@ public static class LedgerCodec
         try
         {
             var reader = new Reader(payload);
-            var (sequence, previous) = (reader.Int64(), reader.Hash());
+            var sequence = reader.Int64();
+            var previous = reader.Hash();
             record = new LedgerRecord(sequence, previous, ReadEvent(ref reader), new Digest(hash));
         }
         catch (FormatException)
@@ -158,7 +160,8 @@ public static class LedgerCodec
 
     private static LedgerEvent ReadEvent(ref Reader reader)
     {
-        var (kind, at) = (reader.Byte(), reader.Time());
+        var kind = reader.Byte();
+        var at = reader.Time();
         LedgerEvent read = kind switch
         {
             1 => new LedgerEvent.Opened(

@@ -33,19 +33,26 @@ public static class MembershipBound
         }
 
         // Beyond this epsilon, delta is negligible and the first bound only rises.
-        var (low, high) = (0.0, accountant.Spent(falseAlarms * 1e-4).Epsilon);
+        var low = 0.0;
+        var high = accountant.Spent(falseAlarms * 1e-4).Epsilon;
         At(low);
-        var (left, right) = (high - Golden * (high - low), low + Golden * (high - low));
-        var (atLeft, atRight) = (At(left), At(right));
+        var left = high - Golden * (high - low);
+        var right = low + Golden * (high - low);
+        var atLeft = At(left);
+        var atRight = At(right);
         for (var i = 0; i < Searches; i++)
             if (atLeft <= atRight)
             {
-                (high, right, atRight) = (right, left, atLeft);
+                high = right;
+                right = left;
+                atRight = atLeft;
                 atLeft = At(left = high - Golden * (high - low));
             }
             else
             {
-                (low, left, atLeft) = (left, right, atRight);
+                low = left;
+                left = right;
+                atLeft = atRight;
                 atRight = At(right = low + Golden * (high - low));
             }
         return Math.Min(1, Math.BitIncrement(best * (1 + 1e-14)));

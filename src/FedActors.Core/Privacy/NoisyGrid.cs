@@ -49,7 +49,11 @@ public sealed class NoisyGrid
         ArgumentOutOfRangeException.ThrowIfLessThan(shares, 1);
         if (bits is < 0 or > MostBits)
             throw new ArgumentOutOfRangeException(nameof(bits), bits, $"A grid must have 0 to {MostBits} bits.");
-        (Dimension, Clip, NoiseMultiplier, Shares, Bits) = (dimension, clip, noiseMultiplier, shares, bits);
+        Dimension = dimension;
+        Clip = clip;
+        NoiseMultiplier = noiseMultiplier;
+        Shares = shares;
+        Bits = bits;
         _unitsPerOne = Math.ScaleB(1, bits) / clip;
         // A whole number, so that its product with z is exact. Then sigma^2 is a fraction that was only ever rounded
         // up.
@@ -160,9 +164,12 @@ public sealed class NoisyGrid
         ReadOnlySpan<double> sums, int mostUnits, NoiseStream noise, Span<double> weights, double keep, double rate)
     {
         const int Lanes = EightLanes.Count;
-        var (most, perUnit) = ((double)mostUnits * (1L << Bits), -rate / _unitsPerOne);
-        var (least, all) = (Vector512.Create(-most), Vector512.Create(most));
-        var (kept, each) = (Vector512.Create(keep), Vector512.Create(perUnit));
+        var most = (double)mostUnits * (1L << Bits);
+        var perUnit = -rate / _unitsPerOne;
+        var least = Vector512.Create(-most);
+        var all = Vector512.Create(most);
+        var kept = Vector512.Create(keep);
+        var each = Vector512.Create(perUnit);
         while (!sums.IsEmpty)
         {
             var own = noise.Next(sums.Length);

@@ -115,7 +115,8 @@ public sealed class PldAccountant : IPrivacyAccountant
         var largest = 0.0;
         foreach (var added in new[] { false, true })
         {
-            var (best, before) = (known, double.PositiveInfinity);
+            var best = known;
+            var before = double.PositiveInfinity;
             for (int length = LeastLength, finer = 2; best > largest && length <= MostLength; length *= finer)
             {
                 var grid = near(added, best).OnGrid(length);

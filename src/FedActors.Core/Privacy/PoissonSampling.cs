@@ -59,14 +59,17 @@ public sealed class PoissonSampling
                 drawn[unit] = unit;
             return units;
         }
-        var (taken, next) = (0, 0L);
-        var (word, left) = (0UL, 0);
+        var taken = 0;
+        var next = 0L;
+        var word = 0UL;
+        var left = 0;
         while (true)
         {
             if (left == 0)
                 (word, left) = (words.Next(), 4);
             var gap = gaps.Look((int)(word & 0xffff));
-            (word, left) = (word >> 16, left - 1);
+            word = word >> 16;
+            left = left - 1;
             if (gap == DyadicTable.Rest)
                 gap = gaps.DrawRest(words.Next(), words);
             next += gap;
@@ -75,7 +78,8 @@ public sealed class PoissonSampling
             // If all 254 units are skipped, no unit is selected. The next draw then overwrites this one.
             drawn[taken] = (int)next;
             var isTaken = gap < Stretch ? 1 : 0;
-            (taken, next) = (taken + isTaken, next + isTaken);
+            taken = taken + isTaken;
+            next = next + isTaken;
         }
     }
 

@@ -96,8 +96,16 @@ public sealed class PrivacyLedger
         ImmutableList<PrivacyBudget> reconciled, PrivacyFilter spent, LedgerHead? contradiction, long reconciledAt)
     {
         Origin = origin;
-        (Scope, Rule, Limit, Head, _grants, _newest) = (scope, rule, limit, head, grants, newest);
-        (_reconciled, _spent, Contradiction, ReconciledAt) = (reconciled, spent, contradiction, reconciledAt);
+        Scope = scope;
+        Rule = rule;
+        Limit = limit;
+        Head = head;
+        _grants = grants;
+        _newest = newest;
+        _reconciled = reconciled;
+        _spent = spent;
+        Contradiction = contradiction;
+        ReconciledAt = reconciledAt;
     }
 
     /// <summary>The name of the group of patients.</summary>
@@ -306,7 +314,8 @@ public sealed class PrivacyLedger
 
     private LedgerDecision.Accepted AcceptAt(long sequence, params ReadOnlySpan<LedgerEvent> events)
     {
-        var (records, next) = (ImmutableArray.CreateBuilder<LedgerRecord>(events.Length), this);
+        var records = ImmutableArray.CreateBuilder<LedgerRecord>(events.Length);
+        var next = this;
         foreach (var @event in events)
         {
             var record = LedgerCodec.Seal(sequence++, next.Head.Hash, @event);

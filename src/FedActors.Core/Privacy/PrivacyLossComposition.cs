@@ -51,7 +51,8 @@ internal sealed class PrivacyLossComposition
 
     private PrivacyLossComposition((PrivacyLossStep Step, long Count)[] parts, double tilt, double logDelta)
     {
-        (_parts, _tilt) = (parts, tilt);
+        _parts = parts;
+        _tilt = tilt;
         _steps = parts.Sum(part => (double)part.Count);
         var logMgf = LogMgf(parts, tilt);
         var scale = 1 / Math.Sqrt(parts.Sum(part => part.Count * part.Step.Variance(tilt)));
@@ -103,7 +104,10 @@ internal sealed class PrivacyLossComposition
         // The masses are real, so the upper half of the spectrum mirrors the lower half.
         var half = length / 2 + 1;
         var product = new BoundedFactor[half];
-        var (logTilted, logAbove, infinite, widened) = (_steps * QuadratureError, 0.0, 0.0, 0.0);
+        var logTilted = _steps * QuadratureError;
+        var logAbove = 0.0;
+        var infinite = 0.0;
+        var widened = 0.0;
         var spectrum = new Complex[length];
         Span<double> moments = stackalloc double[Moments];
         foreach (var (step, count) in _parts)
@@ -128,7 +132,9 @@ internal sealed class PrivacyLossComposition
                 product[k] = product[k].Times(factor.Power(count));
             }
         }
-        var (sizes, errors, aliased) = (0.0, 0.0, Aliased * Math.Exp(Smoothed(_tilt, spacing)));
+        var sizes = 0.0;
+        var errors = 0.0;
+        var aliased = Aliased * Math.Exp(Smoothed(_tilt, spacing));
         for (var k = 0; k < half; k++)
         {
             var onto = OntoGrid(_tilt * spacing, Angle(k, length), spacing);
@@ -165,7 +171,9 @@ internal sealed class PrivacyLossComposition
     /// <summary>E[e^(i angle loss)] - P for the small losses, from their moments.</summary>
     private static Complex Transform(ReadOnlySpan<double> moments, double angle)
     {
-        var (even, odd, square) = (0.0, 0.0, -angle * angle);
+        var even = 0.0;
+        var odd = 0.0;
+        var square = -angle * angle;
         for (var k = moments.Length - 1; k > 0; k -= 2)
             (odd, even) = (odd * square + moments[k], even * square + moments[k - 1]);
         return new Complex(even, odd * angle);

@@ -73,7 +73,8 @@ internal sealed class PrivacyLossStep
     public double Variance(double tilt)
     {
         var logMgf = LogMgf(tilt);
-        var (mean, square) = (0.0, 0.0);
+        var mean = 0.0;
+        var square = 0.0;
         foreach (var (logMass, loss) in _nodes)
             if (Math.Exp(logMass + tilt * loss - logMgf) is var mass)
                 (mean, square) = (mean + mass * loss, square + mass * loss * loss);
@@ -97,12 +98,16 @@ internal sealed class PrivacyLossStep
     public (double Tilted, double Above, double Moved) Discretise(
         Span<Complex> masses, Span<double> moments, double spacing, double tilt, double above, double negligible)
     {
-        var (logTilted, logAbove) = (LogMgf(tilt), LogMgf(above));
-        var (sumTilted, sumAbove, moved) = (0.0, 0.0, 0.0);
+        var logTilted = LogMgf(tilt);
+        var logAbove = LogMgf(above);
+        var sumTilted = 0.0;
+        var sumAbove = 0.0;
+        var moved = 0.0;
         var fullShare = -StableMath.Expm1(-spacing);
         var t = Lowest(tilt, logTilted, negligible);
         var cell = (long)Math.Floor(Loss(t) / spacing);
-        var (lower, upper) = (0.0, 0.0);
+        var lower = 0.0;
+        var upper = 0.0;
         Add(Loss(t), Below(t), moments);
         for (var index = (int)Modulo(cell, masses.Length); t < _last; cell++)
         {
@@ -130,7 +135,9 @@ internal sealed class PrivacyLossStep
                 sumAbove += lower * Math.Exp(above * cell * spacing - logAbove)
                     + upper * Math.Exp(above * (cell + 1) * spacing - logAbove);
             }
-            (index, lower, upper) = (next, 0, 0);
+            index = next;
+            lower = 0;
+            upper = 0;
         }
         return (sumTilted, sumAbove, moved);
 

@@ -80,7 +80,8 @@ public sealed class RdpAccountant : IPrivacyAccountant
     public PrivacySpent Spent(double delta)
     {
         PrivacyRange.Require(PrivacyRange.Delta(delta));
-        var (best, bestOrder) = (double.PositiveInfinity, Orders[0]);
+        var best = double.PositiveInfinity;
+        var bestOrder = Orders[0];
         for (var i = 0; i < Orders.Length; i++)
         {
             var epsilon = Epsilon(Orders[i], Rounded(_divergence[i]), delta);
@@ -98,7 +99,8 @@ public sealed class RdpAccountant : IPrivacyAccountant
         var best = 1.0;
         for (var i = 0; i < Orders.Length; i++)
         {
-            var (order, divergence) = (Orders[i], Rounded(_divergence[i]));
+            var order = Orders[i];
+            var divergence = Rounded(_divergence[i]);
             var logDelta = (order - 1) * (divergence - epsilon + StableMath.Log1p(-1 / order)) - Math.Log(order);
             var slack = (order - 1) * (divergence + epsilon + 1) * Slack;
             best = Math.Min(best, Math.Min(
@@ -125,7 +127,8 @@ public sealed class RdpAccountant : IPrivacyAccountant
 
     private static double Converted(double order, double divergence, double delta)
     {
-        var (gain, cost) = (StableMath.Log1p(-1 / order), -Math.Log(delta * order) / (order - 1));
+        var gain = StableMath.Log1p(-1 / order);
+        var cost = -Math.Log(delta * order) / (order - 1);
         return divergence + gain + cost + Slack * (divergence - gain + Math.Abs(cost));
     }
 

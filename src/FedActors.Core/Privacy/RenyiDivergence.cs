@@ -46,7 +46,8 @@ internal static class RenyiDivergence
 
     private static double DiscreteGaussianSum(DpEvent.DistributedDiscreteGaussian sum, double tau, int order)
     {
-        var (l1, l2) = (sum.L1 / sum.Sigma, sum.L2 / sum.Sigma);
+        var l1 = sum.L1 / sum.Sigma;
+        var l2 = sum.L2 / sum.Sigma;
         var root = l2 + Math.Sqrt(sum.Dimension) * tau;
         return Math.Min(
             order / 2.0 * l2 * l2 + tau * sum.Dimension,
@@ -82,7 +83,10 @@ internal static class RenyiDivergence
     }
 
     /// <summary>ln(e^x - 1) at k = 2, ln(3 e^x - 1) above.</summary>
-    private static double LogExcess(int k, double x) => k == 2
-        ? x > 40 ? x : Math.Log(StableMath.Expm1(x))
-        : Math.Log(3) + x + StableMath.Log1p(-Math.Exp(-x) / 3);
+    private static double LogExcess(int k, double x)
+    {
+        if (k == 2)
+            return x > 40 ? x : Math.Log(StableMath.Expm1(x));
+        return Math.Log(3) + x + StableMath.Log1p(-Math.Exp(-x) / 3);
+    }
 }

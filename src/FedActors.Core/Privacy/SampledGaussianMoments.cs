@@ -31,7 +31,8 @@ internal sealed class SampledGaussianMoments
 
     public SampledGaussianMoments(double rate, double noise)
     {
-        (_rate, _sigma) = (rate, noise);
+        _rate = rate;
+        _sigma = noise;
         _spacing = Math.Min(noise / 4, 0.5);
         _loss = new SampledGaussianLoss(rate, noise);
     }

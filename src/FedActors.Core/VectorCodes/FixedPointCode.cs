@@ -50,7 +50,12 @@ public sealed record FixedPointCode : UpdateCode
         ArgumentOutOfRangeException.ThrowIfNegative(counts);
         if (!(range > 0) || !double.IsFinite(range))
             throw new ArgumentException($"The range must be finite and above 0, not {range}.", nameof(range));
-        (RingBits, Parties, WeightCap, Range, Values, Counts) = (ringBits, parties, weightCap, range, values, counts);
+        RingBits = ringBits;
+        Parties = parties;
+        WeightCap = weightCap;
+        Range = range;
+        Values = values;
+        Counts = counts;
         ScaleBits = Math.Min(mostScaleBits, ChooseScaleBits(ringBits, parties, usualWeight ?? weightCap, range));
         if (ScaleBits < 0)
             throw new ArgumentException(
@@ -209,7 +214,9 @@ public sealed record FixedPointCode : UpdateCode
     {
         if (sum.Length != Bytes)
             return false;
-        var (weight, shortened, failed) = (Word(sum, Values), Word(sum, Values + 2), Word(sum, Values + 3));
+        var weight = Word(sum, Values);
+        var shortened = Word(sum, Values + 2);
+        var failed = Word(sum, Values + 3);
         return Word(sum, ConstantOneAt) == parties && weight >= parties && weight <= (long)parties * WeightCap
             && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties
             && new TrainingWords(this).Fit(ReadWords(sum, TrainingAt, Words), parties, weight);

@@ -15,7 +15,8 @@ public sealed class ModularSum
     {
         if (ringBits is not (32 or 64) || bytes % (ringBits / 8) != 0)
             throw new ArgumentException($"{bytes} bytes cannot be divided into words of {ringBits} bits.");
-        (RingBits, _words) = (ringBits, new byte[bytes]);
+        RingBits = ringBits;
+        _words = new byte[bytes];
     }
 
     /// <summary>w: 32 or 64.</summary>

@@ -57,7 +57,9 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         missing = rows.Length - numbers.Count;
         if (numbers.Count == 0)
             return new ColumnProfile(column.Name, "number", missing, "", "It has no value.");
-        var (least, most, isWhole) = (numbers.Min(), numbers.Max(), numbers.TrueForAll(n => n == Math.Floor(n)));
+        var least = numbers.Min();
+        var most = numbers.Max();
+        var isWhole = numbers.TrueForAll(n => n == Math.Floor(n));
         var isBinary = numbers.TrueForAll(number => number is 0 or 1);
         var remark = most >= Rounded
                 ? "Such long numbers are rounded. If they are ids, read them as text: "
@@ -117,14 +119,19 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         // The only other form is that of SAS: 02JAN2015.
         if (forms.Count == 0)
             return "'%d%b%Y'";
-        return forms.Contains(null) ? null : forms.Count == 1 ? forms[0] : $"[{string.Join(", ", forms)}]";
+        if (forms.Contains(null))
+            return null;
+        if (forms.Count == 1)
+            return forms[0];
+        return $"[{string.Join(", ", forms)}]";
     }
 
     // The day comes first, unless a second number is too large for a month.
     private static string? FormatOf(string[] dates)
     {
         var parts = Array.ConvertAll(dates, date => date.Split('.', '-', '/', ' ', 'T'));
-        var (first, text) = (parts[0], dates[0]);
+        var first = parts[0];
+        var text = dates[0];
         var isMonthFirst = Array.Exists(parts, part => int.Parse(part[1], CultureInfo.InvariantCulture) > 12);
         if (isMonthFirst && first[0].Length < 4
             && Array.Exists(parts, part => int.Parse(part[0], CultureInfo.InvariantCulture) > 12))

@@ -80,7 +80,8 @@ internal sealed class ProgramLine : IDisposable
     {
         lock (_gate)
         {
-            (_task, _progress) = ((id, JsonSerializer.SerializeToUtf8Bytes(task)), null);
+            _task = (id, JsonSerializer.SerializeToUtf8Bytes(task));
+            _progress = null;
             Give();
         }
     }
@@ -141,7 +142,8 @@ internal sealed class ProgramLine : IDisposable
 
     private async Task ReadAsync(Socket program)
     {
-        var (buffer, filled) = (new byte[ProgramMessage.Longest], 0);
+        var buffer = new byte[ProgramMessage.Longest];
+        var filled = 0;
         try
         {
             program.Blocking = false;
@@ -247,7 +249,8 @@ internal sealed class ProgramLine : IDisposable
         {
             if (message.Type == "hello")
             {
-                (_answer, _has) = (answer, message.Task);
+                _answer = answer;
+                _has = message.Task;
                 Give();
             }
             else if (message.Type == "progress" && message.Task == _task?.Id)

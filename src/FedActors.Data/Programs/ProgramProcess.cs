@@ -41,7 +41,9 @@ internal sealed class ProgramProcess
 
     private ProgramProcess(Process process, string folder, GpuLock? gpus)
     {
-        (_process, _folder, _gpus) = (process, folder, gpus);
+        _process = process;
+        _folder = folder;
+        _gpus = gpus;
         _ = KeepLogShortAsync();
     }
 

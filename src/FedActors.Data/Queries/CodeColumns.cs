@@ -75,7 +75,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         foreach (var (name, type) in types)
         {
             var column = Sql.Name(name);
-            var (path, written) = (string.Join('.', [.. parents, name]), parent is null ? column : "FIELD");
+            var path = string.Join('.', [.. parents, name]);
+            var written = parent is null ? column : "FIELD";
             if (type == "VARCHAR" && parent is null && uses.IsRanked(name) && !uses.IsConverted(name)
                 && HasOtherOrder(name, table))
                 throw OtherOrder(name, "the file stores this column as text", "Convert the column", $"{column}::text");
@@ -162,7 +163,8 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
 
     private void CheckWords(CsvColumn column)
     {
-        var (name, text) = (Sql.Name(column.Name), Sql.Text(column.Name));
+        var name = Sql.Name(column.Name);
+        var text = Sql.Text(column.Name);
         if (SqlStatements.Run(connection,
             $"SELECT true FROM {column.Spellings} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
                 + $"1") is true)

@@ -89,7 +89,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     private IEnumerable<(string Column, string Cell)> CellsIn(
         (string Text, bool IsCut) part, Func<string, bool> isWanted)
     {
-        var (header, mark) = (Header, Mark);
+        var header = Header;
+        var mark = Mark;
         return part.Text.Split('\n').Skip(1).SkipLast(part.IsCut ? 1 : 0).Select(line => Cells(line, mark))
             .Where(cells => cells.Length == header.Length)
             .SelectMany(cells => header.Zip(cells).Where(one => isWanted(one.Second))).Distinct();
@@ -106,7 +107,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
         if (lines.Count <= EnoughLines || lines[^1].StartsWith('#'))
             return null;
         var mark = Mark;
-        var (last, above) = (Cells(lines[^1], mark), lines.SkipLast(1).Select(line => Cells(line, mark)).ToList());
+        var last = Cells(lines[^1], mark);
+        var above = lines.SkipLast(1).Select(line => Cells(line, mark)).ToList();
         // Each group of patients can end with a line of its own.
         last = above.Append(last).FirstOrDefault(line => SubtotalIn(line).Length > 0, last);
         var columns = above.CountBy(line => line.Length).MaxBy(one => one.Value).Key;
@@ -133,10 +135,15 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
                 return Plain;
             // The reader recognises UTF-16 by the first bytes.
             using var text = new StreamReader(Unpack(path), new UTF8Encoding(false, throwOnInvalidBytes: true));
-            var (letters, isPlain) = (new char[PartBytes], true);
+            var letters = new char[PartBytes];
+            var isPlain = true;
             while (text.Read(letters) is > 0 and var read)
                 isPlain &= Ascii.IsValid(letters.AsSpan(0, read));
-            return text.CurrentEncoding is UnicodeEncoding ? "utf-16" : isPlain ? Plain : "utf-8";
+            if (text.CurrentEncoding is UnicodeEncoding)
+                return "utf-16";
+            if (isPlain)
+                return Plain;
+            return "utf-8";
         }
         catch (DecoderFallbackException)
         {
@@ -190,7 +197,8 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     private static string OneByteEncoding(string path)
     {
         using var text = new StreamReader(Unpack(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
-        var (hasWindowsLetters, moreInUtf8) = (false, 0);
+        var hasWindowsLetters = false;
+        var moreInUtf8 = 0;
         while (text.ReadLine() is { } line)
         {
             if (!Ascii.IsValid(line))
@@ -202,7 +210,11 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
                     return Mixed;
             }
         }
-        return moreInUtf8 >= 0 ? Mixed : hasWindowsLetters ? Windows : "latin-1";
+        if (moreInUtf8 >= 0)
+            return Mixed;
+        if (hasWindowsLetters)
+            return Windows;
+        return "latin-1";
     }
 
     // Null if a packed file is damaged. The database reports this.
@@ -242,7 +254,10 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
     {
         if (file.CanSeek)
             file.Position = Math.Max(0, file.Length - PartBytes);
-        var (before, last, beforeCount, lastCount) = (new byte[PartBytes], new byte[PartBytes], 0, 0);
+        var before = new byte[PartBytes];
+        var last = new byte[PartBytes];
+        var beforeCount = 0;
+        var lastCount = 0;
         do
         {
             (before, last, beforeCount) = (last, before, lastCount);
@@ -262,7 +277,9 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
 
     private static ImmutableArray<string> Cells(string line, char mark)
     {
-        var (cells, start, isQuoted) = (ImmutableArray.CreateBuilder<string>(), 0, false);
+        var cells = ImmutableArray.CreateBuilder<string>();
+        var start = 0;
+        var isQuoted = false;
         for (var i = 0; i <= line.Length; i++)
         {
             if (i < line.Length && line[i] == '"')

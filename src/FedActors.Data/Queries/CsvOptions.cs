@@ -136,7 +136,9 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
         {
             if (file.Footer() is not { } line)
                 continue;
-            var (name, first, isShort) = (file.Name, line.Cells[0], line.Cells.Length < line.Columns);
+            var name = file.Name;
+            var first = line.Cells[0];
+            var isShort = line.Cells.Length < line.Columns;
             var filter = line.Subtotal.Length > 0 ? $"'{line.Subtotal}"
                 : first.Length > 0 ? Sql.Text(first) : "IS NOT NULL";
             if (isShort ? Gives("ignore_errors", "null_padding", "comment")

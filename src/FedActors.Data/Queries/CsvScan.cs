@@ -45,7 +45,8 @@ internal sealed class CsvScan
     public static CsvScan? Of(Stream file, byte mark)
     {
         // Each block also looks at the two bytes before it.
-        var (scan, bytes) = (new CsvScan(mark), new byte[2 + (1 << 16)]);
+        var scan = new CsvScan(mark);
+        var bytes = new byte[2 + (1 << 16)];
         while (file.ReadAtLeast(bytes.AsSpan(2), bytes.Length - 2, throwOnEndOfStream: false) is > 0 and var read)
         {
             bytes.AsSpan(2 + read).Clear();
@@ -64,8 +65,9 @@ internal sealed class CsvScan
     {
         for (var at = 2; at < bytes.Length; at += Block)
         {
-            var (here, before, twoBefore) =
-                (Vector256.Create(bytes, at), Vector256.Create(bytes, at - 1), Vector256.Create(bytes, at - 2));
+            var here = Vector256.Create(bytes, at);
+            var before = Vector256.Create(bytes, at - 1);
+            var twoBefore = Vector256.Create(bytes, at - 2);
             var quoted = _isQuoted ? uint.MaxValue : 0;
             for (var quotes = Is(here, '"'); quotes != 0; quotes &= quotes - 1, _isQuoted = !_isQuoted)
                 quoted ^= uint.MaxValue << BitOperations.TrailingZeroCount(quotes);
@@ -97,7 +99,8 @@ internal sealed class CsvScan
                 {
                     _marksOfFirstLine = _line == 0 ? _column + passed : _marksOfFirstLine;
                     IsRegular &= _column + passed == _marksOfFirstLine;
-                    (_column, _line) = (-passed, _line + 1);
+                    _column = -passed;
+                    _line = _line + 1;
                     continue;
                 }
                 ref var known = ref _forms[Math.Min(_column + passed, _forms.Length - 1)];

@@ -58,7 +58,9 @@ internal sealed class MixingSearch
     private List<Scan> InUnion(JsonNode union, List<Term> ids, ImmutableDictionary<string, Subquery> with)
     {
         Search(union, isGrouped: false);
-        var (left, right, kind) = (union["left"]!, union["right"]!, union.Text("setop_type"));
+        var left = union["left"]!;
+        var right = union["right"]!;
+        var kind = union.Text("setop_type");
         var idsOfRight = kind == "UNION_BY_NAME" ? ids : ByPlace(ids, left.Outputs(), right.Outputs());
         if (kind is "EXCEPT" or "INTERSECT"
             && !(HoldAnId(left.Outputs(), ids) && HoldAnId(right.Outputs(), idsOfRight)))

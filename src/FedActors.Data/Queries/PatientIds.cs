@@ -100,7 +100,8 @@ internal sealed class PatientIds
     // The expression behind a column of the result; null if the result has no such column.
     private Term? SourceOf(string column)
     {
-        var (outputs, whole) = (_select.Outputs(), column.Split('.')[0]);
+        var outputs = _select.Outputs();
+        var whole = column.Split('.')[0];
         var place = outputs.FindIndex(output => Same(output, column) || Same(output, whole));
         if (place < 0)
             // A PIVOT has no list. It passes its columns on, as a star does.
@@ -108,7 +109,8 @@ internal sealed class PatientIds
                     : _select.Selected().Where(item => item.Text("type") == "STAR"))
                 .Select(star => SourceIn(star!, column)).FirstOrDefault(term => term is not null);
         AreListed = true;
-        var (item, field) = (_select.Selected()[place]!, column[outputs[place].Length..]);
+        var item = _select.Selected()[place]!;
+        var field = column[outputs[place].Length..];
         // After a full join, coalesce takes the id from the side that has a row.
         var term = TermOf(item.Text("type") == "OPERATOR_COALESCE" ? item["children"]![0]! : item);
         return term.Column is { } only ? Term.Of(only + field) : term with { Shape = term.Shape + field };

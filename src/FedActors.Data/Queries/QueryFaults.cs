@@ -27,7 +27,8 @@ internal static partial class QueryFaults
 
     public static FaultException Of(DbException failure, PatientSource source)
     {
-        var (message, state) = (failure.Message.ReplaceLineEndings("\n").Trim(), failure.SqlState ?? "");
+        var message = failure.Message.ReplaceLineEndings("\n").Trim();
+        var state = failure.SqlState ?? "";
         // The start of an SQLSTATE names the kind of error. 08: the connection failed. 57P: the server ended it.
         if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
             return new FaultException(new Fault(PeerFaults.DatabaseUnreachable,

@@ -82,9 +82,14 @@ internal static partial class QueryFiles
         public bool GuessesTypes => Paths.Any(path => FunctionFor(path) != "read_parquet")
             && !Regex.IsMatch(Own ?? "", @"(?i)\ball_varchar\s*:?=\s*true");
 
-        public string With(string option) => Function.Length == 0 ? Arguments + option
-            : Arguments + option == Sql.Text(Paths[0]) && IsKnown(Paths[0]) ? Arguments
-            : $"{Function}({Arguments}{option}){Alias}";
+        public string With(string option)
+        {
+            if (Function.Length == 0)
+                return Arguments + option;
+            if (Arguments + option == Sql.Text(Paths[0]) && IsKnown(Paths[0]))
+                return Arguments;
+            return $"{Function}({Arguments}{option}){Alias}";
+        }
     }
 
     /// <param name="isCopied">Whether a column should keep its spelling, if the query allows this.</param>
@@ -187,7 +192,8 @@ internal static partial class QueryFiles
     // Null if the text does not name files.
     private static Reading? Resolve(PatientSource source, string query, Match match, List<string> notes)
     {
-        var (names, before) = (match.Groups["file"].Captures, query[..match.Index]);
+        var names = match.Groups["file"].Captures;
+        var before = query[..match.Index];
         var isArgument = names.Count > 0 && FunctionBefore().IsMatch(before);
         if (names.Count == 0 || !isArgument && !TableBefore().IsMatch(before))
             return null;

@@ -231,9 +231,16 @@ internal static class QueryReader
     private static bool IsNested(Type type) => type == typeof(object) || type.IsGenericType
         || type != typeof(string) && type.IsAssignableTo(typeof(System.Collections.IEnumerable));
 
-    private static string TypeName(Type type) =>
-        IsBlob(type) ? "blob" : IsNested(type) ? "list or a structure"
-        : type == typeof(TimeSpan) ? "time interval" : type.Name;
+    private static string TypeName(Type type)
+    {
+        if (IsBlob(type))
+            return "blob";
+        if (IsNested(type))
+            return "list or a structure";
+        if (type == typeof(TimeSpan))
+            return "time interval";
+        return type.Name;
+    }
 
     private abstract class Reader(string name)
     {
@@ -278,9 +285,11 @@ internal static class QueryReader
         public override Column End()
         {
             var column = (_reader ?? Filled(new NumberReader(Name, typeof(int)), _ => null)).End();
-            return !mayGuess || !_hasNumbers || !column.IsText ? column
-                : column.HasOnlyPlainNumbers ? new Column(Name, [.. Enumerable.Range(0, _rows).Select(column.Number)])
-                : column.AsGuessedText();
+            if (!mayGuess || !_hasNumbers || !column.IsText)
+                return column;
+            if (column.HasOnlyPlainNumbers)
+                return new Column(Name, [.. Enumerable.Range(0, _rows).Select(column.Number)]);
+            return column.AsGuessedText();
         }
 
         private Reader Filled(Reader reader, Func<int, string?> textAt)
@@ -359,7 +368,8 @@ internal static class QueryReader
                     if (!BitUtility.GetBit(known, array.Offset + done + i))
                         into[i] = double.NaN;
                 }
-                (done, _count) = (done + into.Length, _count + into.Length);
+                done = done + into.Length;
+                _count = _count + into.Length;
             }
         }
 
@@ -389,7 +399,8 @@ internal static class QueryReader
                 return;
             }
             _full.Add(_block);
-            (_block, _count) = (GC.AllocateUninitializedArray<double>(Column.RowsInBlock), 0);
+            _block = GC.AllocateUninitializedArray<double>(Column.RowsInBlock);
+            _count = 0;
         }
     }
 

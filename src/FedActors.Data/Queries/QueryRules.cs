@@ -89,7 +89,8 @@ internal static partial class QueryRules
     // Describes how a few patients decide the column's type for all others. Returns default if they do not.
     private static (string What, string Fix) WhatFewDecide(Column column, Table table)
     {
-        var (name, patients) = (Sql.Name(column.Name), table.Find(PatientRoles.Patient));
+        var name = Sql.Name(column.Name);
+        var patients = table.Find(PatientRoles.Patient);
         string Give(string type) => "Give the type, under the column's name in the file: "
             + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: '{type}'}}).";
         string GiveOrCast(string type) =>

@@ -119,8 +119,13 @@ internal static partial class QueryServer
             ) AS patients ({string.Join(", ", columns.Select((_, k) => $"c{k}"))})
             """;
 
-        string Value((string Name, bool IsDecimal) column, int k) => !column.IsDecimal ? $"c{k}"
-            : isName(column.Name) ? $"trim_scale(c{k}::numeric)::text"
-            : $"c{k}::numeric::float8";
+        string Value((string Name, bool IsDecimal) column, int k)
+        {
+            if (!column.IsDecimal)
+                return $"c{k}";
+            if (isName(column.Name))
+                return $"trim_scale(c{k}::numeric)::text";
+            return $"c{k}::numeric::float8";
+        }
     }
 }

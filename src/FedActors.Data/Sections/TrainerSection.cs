@@ -28,7 +28,8 @@ public static class TrainerSection
     public static TrainerProgram Read(ISectionReader reader, string name)
     {
         var folder = reader.Folder;
-        var (command, meets) = (reader.Texts("command").ToImmutableArray(), reader.FilePath("folder", ""));
+        var command = reader.Texts("command").ToImmutableArray();
+        var meets = reader.FilePath("folder", "");
         if (command.IsEmpty == (meets.Length == 0))
             reader.Report(command.IsEmpty ? InputFaults.MissingKey : InputFaults.NotAllowedTogether,
                 command.IsEmpty

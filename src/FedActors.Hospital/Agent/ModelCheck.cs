@@ -129,7 +129,8 @@ internal sealed class ModelCheck(HospitalMachine hospital, Participation job)
         _computing = null;
         if (computed?.Followed is { } followed)
             job.Witness.Follow(followed);
-        var (training, round) = (task.Fold.Before.Training, task.Id.Round + 1);
+        var training = task.Fold.Before.Training;
+        var round = task.Id.Round + 1;
         if (computed?.Next is { } known)
         {
             var model = new MaskingEvent.ModelKnown(training, round, known.State, known.Parameters, IsComputed: true);

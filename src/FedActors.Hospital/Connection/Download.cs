@@ -57,7 +57,8 @@ public sealed class Download
         var bytes = _bytes ??= Load((int)total);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         // Another thread hashes the pieces that are here while the next ones arrive.
-        var (hashing, hashed) = (Task.CompletedTask, 0);
+        var hashing = Task.CompletedTask;
+        var hashed = 0;
         try
         {
             while (Received < total)
@@ -70,7 +71,8 @@ public sealed class Download
                 Progress?.Report(Received, total);
                 if (hashing.IsCompleted && Received - hashed >= PieceBytes)
                 {
-                    var (from, to) = (hashed, hashed = Received);
+                    var from = hashed;
+                    var to = hashed = Received;
                     hashing = Task.Run(() => hash.AppendData(bytes, from, to - from), CancellationToken.None);
                 }
                 if (Received - _saved >= PieceBytes && _clock.GetElapsedTime(_start) >= SaveAfter)

@@ -41,7 +41,9 @@ public sealed class HubClient : IHubClient
     /// <exception cref="FaultException">FA-7136: the proxy's password cannot be read.</exception>
     public HubClient(MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock)
     {
-        (_hubs, _hub, _proxy) = (hubs, hubs[0], new HubProxy(proxy));
+        _hubs = hubs;
+        _hub = hubs[0];
+        _proxy = new HubProxy(proxy);
         var own = new OwnCertificate(identity);
         _admission = new Admission(identity, member => member.Role == Role.Hub, clock);
         _open = () => new HttpClient(new SocketsHttpHandler
@@ -264,7 +266,8 @@ public sealed class HubClient : IHubClient
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
     private HubException? TroubleOf(Exception failure)
     {
-        var (hub, firewall) = (_hub, $"the firewall allows outgoing connections to {_hub}");
+        var hub = _hub;
+        var firewall = $"the firewall allows outgoing connections to {_hub}";
         return failure switch
         {
             HubException known => known,

@@ -131,7 +131,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private SessionProtocol.Hello NewSession()
     {
         var nonce = SessionProtocol.NewNonce(_settings.Random);
-        (_posted, _wanted) = (null, null);
+        _posted = null;
+        _wanted = null;
         _outbox.Restart(null);
         return _hello = new SessionProtocol.Hello(_settings.Hospital, nonce) { Version = SoftwareVersion.Text };
     }
@@ -142,7 +143,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         if (_hubKey is null || _hubKey.Equals(_settings.Roster().Coordinator))
             return false;
         _log.Warning("The members file has a new key of the hub. {Hospital} ends its session", _settings.Hospital);
-        (_hubKey, _epoch) = (null, 0);
+        _hubKey = null;
+        _epoch = 0;
         Forget();
         Connect();
         return true;
@@ -262,7 +264,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         MarkHeard();
         if (_logged is not null)
             _log.Info("{Hospital} is connected to its hub again", _settings.Hospital);
-        (_pause, _logged) = (Pause, null);
+        _pause = Pause;
+        _logged = null;
     }
 
     private void Reconnect()
@@ -336,7 +339,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     private void Attach(SessionProtocol.Challenge challenge)
     {
-        (_hubKey, _epoch) = (_settings.Roster().Coordinator, challenge.Epoch);
+        _hubKey = _settings.Roster().Coordinator;
+        _epoch = challenge.Epoch;
         // Another start of the hub: the actors that asked are gone. The new ones ask again.
         if (_hubNonce != challenge.HubNonce)
             Forget();

@@ -35,7 +35,10 @@ internal sealed class HubInbox : ReceiveActor
     /// <param name="downloads">The folder for unfinished downloads.</param>
     public HubInbox(HubConnection.Settings settings, IActorRef agent, ModelCaches models, string downloads)
     {
-        (_settings, _agent, _models, _downloads) = (settings, agent, models, downloads);
+        _settings = settings;
+        _agent = agent;
+        _models = models;
+        _downloads = downloads;
         foreach (var job in models.Jobs)
             Open(job);
         Receive<Letter>(Route);

@@ -51,7 +51,10 @@ internal sealed class JobInbox : ReceiveActor
     public JobInbox(string job, HubConnection.Settings settings, IActorRef agent, ModelCache models, string downloads)
     {
         _job = job;
-        (_settings, _agent, _models, _downloads) = (settings, agent, models, downloads);
+        _settings = settings;
+        _agent = agent;
+        _models = models;
+        _downloads = downloads;
         Receive<Letter>(letter =>
         {
             _letters++;

@@ -102,7 +102,8 @@ public sealed class HospitalPatients
     // ledger.
     private static byte[] KeyOf(HospitalNode plan, out bool isNew)
     {
-        var (ledger, memory) = (plan.Settings.Privacy?.Ledger, MemoryOf(plan.Data));
+        var ledger = plan.Settings.Privacy?.Ledger;
+        var memory = MemoryOf(plan.Data);
         var file = ledger is null ? Path.Combine(plan.Data, KeyName) : HoldoutKeyFile.BesideLedger(ledger);
         var forget = memory?.Key is null ? "" : ", and record this with 'fedactors privacy new-population'";
         isNew = false;

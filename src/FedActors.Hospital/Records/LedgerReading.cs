@@ -33,7 +33,8 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
     public long LastRecordIn(string path)
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-        var (rest, last) = (new byte[Math.Max(0, file.Length - WholeBytes)], Ledger?.Head.Sequence ?? -1);
+        var rest = new byte[Math.Max(0, file.Length - WholeBytes)];
+        var last = Ledger?.Head.Sequence ?? -1;
         file.Position = WholeBytes;
         file.ReadExactly(rest);
         for (var at = 0; at < rest.Length;)
@@ -51,7 +52,10 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
     {
         stream.Position = 0;
         var buffer = new byte[BufferBytes];
-        var (start, end, position, isAtEnd) = (0, 0, 0L, false);
+        var start = 0;
+        var end = 0;
+        var position = 0L;
+        var isAtEnd = false;
         PrivacyLedger? ledger = null;
         Fill();
         if (LedgerCodec.ReadVersion(buffer.AsSpan(0, end)) is { } version and not LedgerCodec.Version)
@@ -98,7 +102,8 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
         void Fill()
         {
             buffer.AsSpan(start, end - start).CopyTo(buffer);
-            (end, start) = (end - start, 0);
+            end = end - start;
+            start = 0;
             var read = stream.ReadAtLeast(buffer.AsSpan(end), buffer.Length - end, throwOnEndOfStream: false);
             (end, isAtEnd) = (end + read, end + read < buffer.Length);
         }

@@ -109,7 +109,8 @@ public sealed class SecureSumMachine(HubContext hub) : StateMachine
     {
         _task = task;
         _absent = [.. task.Spec.Cohort.Except(task.Trained)];
-        var (key, roster) = (hub.Identity.Key, hub.Identity.Roster);
+        var key = hub.Identity.Key;
+        var roster = hub.Identity.Roster;
         try
         {
             using var accumulator =

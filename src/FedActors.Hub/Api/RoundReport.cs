@@ -307,15 +307,17 @@ public static class RoundReport
         _ => $"{(long)time.TotalHours} h",
     };
 
-    private static string State(SchedulerProtocol.View view, HospitalId hospital, DateTimeOffset now) =>
-        view.Hospitals.FirstOrDefault(one => one.Hospital == hospital) is { } known
-            ? known.IsAttached
+    private static string State(SchedulerProtocol.View view, HospitalId hospital, DateTimeOffset now)
+    {
+        if (view.Hospitals.FirstOrDefault(one => one.Hospital == hospital) is { } known)
+            return known.IsAttached
                 ? $"which is attached, last heard {Ago(known.LastHeard, now)}"
                 : $"which is away, last heard {Ago(known.LastHeard, now)}. " + (now - known.LastHeard <= view.Patience
                     ? "If the other hospitals are enough, the round continues without this one after "
                         + $"{Seconds(view.Patience)}."
-                    : "The other hospitals are too few, so the round waits until its deadline.")
-            : "which is no longer a member";
+                    : "The other hospitals are too few, so the round waits until its deadline.");
+        return "which is no longer a member";
+    }
 
     private static string List(ImmutableArray<HospitalId> hospitals) => hospitals.IsEmpty
         ? "none" : string.Join(", ", hospitals);

@@ -80,7 +80,8 @@ public sealed class AggregatorHost : ReceiveActor
 
         public Seat(HubIdentity identity, SessionEndpoint end, IActorRef leader)
         {
-            (_identity, _line) = (identity, new PacedSession(end, leader, Self));
+            _identity = identity;
+            _line = new PacedSession(end, leader, Self);
             Receive<SessionProtocol.Pulse>(_ => Sender.Path.Address.Equals(leader.Path.Address), pulse =>
             {
                 _silent = 0;

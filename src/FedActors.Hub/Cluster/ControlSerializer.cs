@@ -68,7 +68,8 @@ internal static class ControlSerializer
     public static bool TryRead(
         byte[] bytes, [NotNullWhen(true)] out IWireMessage? message, [NotNullWhen(false)] out string? reason)
     {
-        (message, reason) = (null, null);
+        message = null;
+        reason = null;
         if (bytes.Length > MessageBytes || !Types.Any(type => IsOne(bytes, type)))
             reason = $"{bytes.Length} bytes are not a control message.";
         else if (Make(bytes) is IControlMessage made && made.IsValid())

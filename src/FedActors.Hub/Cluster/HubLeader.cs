@@ -81,7 +81,8 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         _settings = settings;
         Receive<Lead>(_ =>
         {
-            (_isLeading, _isLate) = (true, false);
+            _isLeading = true;
+            _isLate = false;
             Timers.StartSingleTimer(nameof(Late), new Late(), OperatorHub.Patience);
             ClaimIfPossible();
         });
@@ -165,7 +166,8 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         if (!_isLeading || !_isWarm || _isClaiming || _claimed is not null)
             return;
         _isClaiming = true;
-        var (database, storage) = (_settings.Database, StorageTrouble.Of(Context.System));
+        var database = _settings.Database;
+        var storage = StorageTrouble.Of(Context.System);
         Task.Run(database.Claim).PipeTo(
             Self,
             success: own =>
@@ -208,7 +210,9 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             return;
         if (claimed.Epoch > 0)
             _log.Info("This node now leads the hub. Epoch: {Epoch}", claimed.Epoch);
-        var (identity, clock, models) = (_settings.Identity, _settings.Clock, new ModelCaches());
+        var identity = _settings.Identity;
+        var clock = _settings.Clock;
+        var models = new ModelCaches();
         var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, _settings.Patience, clock);
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         hospitals.Open(_settings.Gateway);
@@ -237,7 +241,9 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
         var children = ((IActorRef[])[_scheduler, _blobs]).Where(actor => !actor.IsNobody());
         await Task.WhenAll(children.Select(actor => actor.GracefulStop(Patience)));
         await _settings.Gateway.Ask<HospitalGateway.Closed>(new HospitalGateway.Close(), Patience);
-        (_scheduler, _blobs, _claimed) = (ActorRefs.Nobody, ActorRefs.Nobody, null);
+        _scheduler = ActorRefs.Nobody;
+        _blobs = ActorRefs.Nobody;
+        _claimed = null;
         Stash.UnstashAll();
         sender.Tell(new Resigned());
     }

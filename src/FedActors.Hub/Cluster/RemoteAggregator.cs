@@ -46,7 +46,9 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     /// <param name="task">The aggregator's task. It is sent once the other node has accepted the session.</param>
     public RemoteAggregator(HubServices hub, RemoteNode node, SupervisionProtocol.BeginSession task)
     {
-        (_hub, _node, _task) = (hub, node, task);
+        _hub = hub;
+        _node = node;
+        _task = task;
         if (task.Journal.OfType<AggregationEvent.SurvivorSetFixed>().SingleOrDefault() is { } known)
             _survivors = known.Survivors;
         Receive<SessionProtocol.Challenge>(Attach);

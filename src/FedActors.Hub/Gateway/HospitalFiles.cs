@@ -188,7 +188,8 @@ public sealed class HospitalFiles
         /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
         public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken stop)
         {
-            var (transfer, total) = (new CancellationTokenSource(), first.Total!.Value);
+            var transfer = new CancellationTokenSource();
+            var total = first.Total!.Value;
             using var link = stop.Register(transfer.Cancel);
             lock (_lock)
             {

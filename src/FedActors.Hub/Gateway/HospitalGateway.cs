@@ -73,11 +73,14 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     /// <param name="leader">Where the leading node accepts hospitals, as host:port; empty if it is not known.</param>
     public HospitalGateway(HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string> leader)
     {
-        (_identity, _clock, _files) = (identity, clock, files);
+        _identity = identity;
+        _clock = clock;
+        _files = files;
         Receive<Open>(open =>
         {
             Forget();
-            (_open, _acceptor) = (open, new SessionAcceptor(identity.Key, open.Nonce, open.Epoch));
+            _open = open;
+            _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Epoch);
             files.Open(open.Models);
             open.Hospitals.Files = files;
         });
@@ -86,7 +89,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             foreach (var box in _boxes.Values)
                 box.Reply(new SessionProtocol.NotLeading(leader()));
             Forget();
-            (_open, _acceptor) = (null, null);
+            _open = null;
+            _acceptor = null;
             Sender.Tell(new Closed());
         });
         Receive<MembersWatch.Changed>(OnMembersChanged);
@@ -235,7 +239,8 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     // A flood must not fill the disk. The reason can quote the message.
     private void LogRefusal(HospitalId hospital, string reason)
     {
-        var (box, now) = (BoxOf(hospital), _clock.GetUtcNow());
+        var box = BoxOf(hospital);
+        var now = _clock.GetUtcNow();
         if (now - box.RefusalLogged < Rhythm)
             return;
         box.RefusalLogged = now;

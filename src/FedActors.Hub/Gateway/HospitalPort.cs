@@ -252,7 +252,8 @@ public sealed class HospitalPort : IAsyncDisposable
     private void LogRefusal(object? address, string reason)
     {
         // One line a second is enough to find the cause. A flood must not fill the disk.
-        var (now, last) = (Environment.TickCount64, Interlocked.Read(ref _refusalLogged));
+        var now = Environment.TickCount64;
+        var last = Interlocked.Read(ref _refusalLogged);
         if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
             _log.Warning("A connection from {Address} is refused: {Reason}", address, PeerText.Safe(reason));
     }

@@ -46,11 +46,16 @@ public sealed class RemoteHospitals(
     /// <summary>Whether a round can invite the hospital now.</summary>
     public bool IsAttached(HospitalId hospital) => ExplainAbsence(hospital) is null;
 
-    public string? ExplainAbsence(HospitalId hospital) =>
-        !HospitalSet.Holds(Members, hospital) ? "no member any more"
-        : Suspended.Contains(hospital) ? "suspended"
-        : !_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience ? "away"
-        : null;
+    public string? ExplainAbsence(HospitalId hospital)
+    {
+        if (!HospitalSet.Holds(Members, hospital))
+            return "no member any more";
+        if (Suspended.Contains(hospital))
+            return "suspended";
+        if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience)
+            return "away";
+        return null;
+    }
 
     public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
         || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;

@@ -20,7 +20,8 @@ internal sealed class StateStore(string journal, ReactionBuilder effects)
     /// <summary>Saves the parts that have changed. The committed state stays until the next one replaces it.</summary>
     public void Save(State state, State committed, Action then)
     {
-        var (findings, weights) = (state.Findings, state.Weights);
+        var findings = state.Findings;
+        var weights = state.Weights;
         var oldFindings = BlobProtocol.OwnedBlobs.Findings(journal) with { Needed = [committed.Findings.Hash] };
         Save(findings.Hash, findings.Bytes, oldFindings, () =>
             Save(weights.Hash, weights.ToBytes(), ListModels(committed), then));

@@ -20,7 +20,9 @@ internal sealed class JournalAudit : ReceivePersistentActor
 
     public JournalAudit(string journal, string id, IActorRef asker)
     {
-        (JournalPluginId, PersistenceId, _asker) = (journal, id, asker);
+        JournalPluginId = journal;
+        PersistenceId = id;
+        _asker = asker;
         Recover<FederationEvent>(Apply);
         Recover<RecoveryCompleted>(_ =>
         {

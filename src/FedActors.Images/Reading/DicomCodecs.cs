@@ -22,7 +22,8 @@ internal static class DicomCodecs
     /// <returns>Planes of numbers, the lowest byte first.</returns>
     public static byte[] RunLength(ReadOnlySpan<byte> packed, int size, int width)
     {
-        var (bytes, segments) = (new byte[size], BinaryPrimitives.ReadInt32LittleEndian(packed));
+        var bytes = new byte[size];
+        var segments = BinaryPrimitives.ReadInt32LittleEndian(packed);
         if (segments is < 1 or > 15)
             throw new InvalidDataException("The compressed image has no segments.");
         var plane = size / segments;
@@ -112,15 +113,18 @@ internal static class DicomCodecs
     // predictions (T.81, H.1.2.1).
     private static StoredFrame WithoutLoss(byte[] jpeg, JpegHeaders headers)
     {
-        var (predictor, shift) = (jpeg[headers.PredictorAt], jpeg[headers.PredictorAt + 2]);
+        var predictor = jpeg[headers.PredictorAt];
+        var shift = jpeg[headers.PredictorAt + 2];
         var hasMoreScans = jpeg.AsSpan(headers.PredictorAt).IndexOf((ReadOnlySpan<byte>)[0xff, 0xda]) >= 0;
         if (predictor != 1 && (shift != 0 || headers.HasRestarts || hasMoreScans))
             throw new NotSupportedException(
                 $"lossless JPEG with predictor {predictor} and restarts, several scans or a point transform");
         jpeg[headers.PredictorAt] = 1;
         var image = LosslessJpeg.FromMemory(jpeg);
-        var (decoded, numbers) = (image.Samples, image.Samples.ToArray());
-        var (pixel, row) = (image.Components, image.Components * image.Width);
+        var decoded = image.Samples;
+        var numbers = image.Samples.ToArray();
+        var pixel = image.Components;
+        var row = image.Components * image.Width;
         // All predictors agree in the first row and in the first column.
         for (var i = row; predictor != 1 && i < numbers.Length; i++)
         {
@@ -149,7 +153,9 @@ internal static class DicomCodecs
         var decoder = new JpegLibrary.JpegDecoder();
         decoder.SetInput(jpeg);
         decoder.Identify();
-        var (width, height, samples) = (decoder.Width, decoder.Height, decoder.NumberOfComponents);
+        var width = decoder.Width;
+        var height = decoder.Height;
+        var samples = decoder.NumberOfComponents;
         var frame = new StoredFrame(width, height, samples, new ushort[checked(width * height * samples)]);
         decoder.SetOutputWriter(new Blocks(frame, (1 << decoder.Precision) - 1));
         decoder.Decode();
@@ -159,7 +165,9 @@ internal static class DicomCodecs
     // T.81, B.2.2 to B.2.4.
     private static JpegHeaders HeadersOf(ReadOnlySpan<byte> jpeg)
     {
-        var (process, bits, hasRestarts) = (0, 0, false);
+        var process = 0;
+        var bits = 0;
+        var hasRestarts = false;
         for (var at = 2; at + 4 < jpeg.Length; at += 2 + BinaryPrimitives.ReadUInt16BigEndian(jpeg[(at + 2)..]))
         {
             var marker = jpeg[at + 1];

@@ -117,10 +117,14 @@ internal sealed class DicomFile
         Encoding.ASCII.GetString(value.Span).Split('\\')[0].Trim(' ', '\0');
 
     // Some devices write a decimal comma, although the standard forbids it.
-    private static float? NumberOf(ReadOnlyMemory<byte> value) =>
-        TextOf(value).Replace(',', '.') is not [_, ..] text ? null
-        : float.TryParse(text, CultureInfo.InvariantCulture, out var number) && float.IsFinite(number) ? number
-        : float.NaN;
+    private static float? NumberOf(ReadOnlyMemory<byte> value)
+    {
+        if (TextOf(value).Replace(',', '.') is not [_, ..] text)
+            return null;
+        if (float.TryParse(text, CultureInfo.InvariantCulture, out var number) && float.IsFinite(number))
+            return number;
+        return float.NaN;
+    }
 
     // Deflate can shrink data a thousandfold. So count the bytes first, and keep them only if they are few enough.
     private static byte[] Inflate(ReadOnlyMemory<byte> data)

@@ -66,8 +66,8 @@ internal sealed class DicomImage
         var frames = _coding == PixelCoding.Video
             ? InstalledCodecs.Video(_file.Pixels.Skip(1).SelectMany(part => part.ToArray()).ToArray(), _samples, Frames)
             : Enumerable.Range(0, Frames).Select(Stored);
-        var (slopes, intercepts) =
-            (_file.Numbers(DicomTag.RescaleSlope, Frames), _file.Numbers(DicomTag.RescaleIntercept, Frames));
+        var slopes = _file.Numbers(DicomTag.RescaleSlope, Frames);
+        var intercepts = _file.Numbers(DicomTag.RescaleIntercept, Frames);
         return frames.Select((frame, k) => PictureOf(frame, slopes(k) ?? 1, intercepts(k) ?? 0, window));
     }
 
@@ -110,13 +110,15 @@ internal sealed class DicomImage
         else if (_bits <= 8)
         {
             // All greys that the file could have.
-            var (range, lowest) = ((1 << _bits) - 1, _isSigned ? -(1 << (_bits - 1)) : 0);
+            var range = (1 << _bits) - 1;
+            var lowest = _isSigned ? -(1 << (_bits - 1)) : 0;
             new GreyWindow(slope * (lowest + range / 2f) + intercept, slope * range, "LINEAR_EXACT").Apply(values);
         }
         else
         {
             var padding = _file.Whole(DicomTag.PixelPaddingValue, -1);
-            var (one, other) = (InUnit(padding), InUnit(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding)));
+            var one = InUnit(padding);
+            var other = InUnit(_file.Whole(DicomTag.PixelPaddingRangeLimit, padding));
             GreyWindow.Stretch(values, padding < 0 ? null : (Math.Min(one, other), Math.Max(one, other)));
         }
         if (_colours == "MONOCHROME1")
@@ -139,7 +141,9 @@ internal sealed class DicomImage
     {
         for (var i = 0; i + 2 < values.Length; i += 3)
         {
-            var (y, blue, red) = (values[i], values[i + 1] - 128 / 255f, values[i + 2] - 128 / 255f);
+            var y = values[i];
+            var blue = values[i + 1] - 128 / 255f;
+            var red = values[i + 2] - 128 / 255f;
             values[i] = Math.Clamp(y + 1.402f * red, 0, 1);
             values[i + 1] = Math.Clamp(y - .344136f * blue - .714136f * red, 0, 1);
             values[i + 2] = Math.Clamp(y + 1.772f * blue, 0, 1);
@@ -223,14 +227,16 @@ internal sealed class DicomImage
     // The parts of a frame. The first part of the file is a table of the frames' offsets, which may be empty.
     private ReadOnlyMemory<byte> Compressed(int frame)
     {
-        var (table, parts) = (_file.Pixels[0], _file.Pixels.Skip(1).ToList());
+        var table = _file.Pixels[0];
+        var parts = _file.Pixels.Skip(1).ToList();
         if (parts.Count == Frames)
             return parts[frame];
         if (Frames > 1 && table.Length != 4 * Frames)
             throw new NotSupportedException("DICOM whose frames cannot be told apart");
         var from = Frames == 1 ? 0 : Offset(frame);
         var to = frame + 1 < Frames ? Offset(frame + 1) : long.MaxValue;
-        var (whole, at) = (new List<byte>(), 0L);
+        var whole = new List<byte>();
+        var at = 0L;
         foreach (var part in parts)
         {
             if (at >= from && at < to)

@@ -34,7 +34,8 @@ public sealed record GreyWindow(float Centre, float Width, string Shape = "LINEA
     /// <param name="padding">The values that fill the room around the image. They do not count.</param>
     public static void Stretch(Span<float> values, (float Least, float Most)? padding = null)
     {
-        var (low, high) = (float.PositiveInfinity, float.NegativeInfinity);
+        var low = float.PositiveInfinity;
+        var high = float.NegativeInfinity;
         foreach (var value in values)
             if (!(value >= padding?.Least && value <= padding?.Most) && float.IsFinite(value))
                 (low, high) = (Math.Min(low, value), Math.Max(high, value));

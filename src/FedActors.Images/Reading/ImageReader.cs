@@ -53,7 +53,8 @@ public static class ImageReader
         for (var i = 0; i < images.FrameCount; i++)
         {
             var page = images.GetFrame(i);
-            var (width, height) = (page.Info.Width, page.Info.Height);
+            var width = page.Info.Width;
+            var height = page.Info.Height;
             if ((long)width * height > MostPixels)
                 throw new NotSupportedException(TooLarge);
             if (Math.Max(width, height) > LongestSide)

@@ -34,7 +34,8 @@ internal static partial class InstalledCodecs
             Check(GetInterleaving(decoder, out var interleaving));
             if ((long)frame.Width * frame.Height > ImageReader.MostPixels)
                 throw new NotSupportedException(ImageReader.TooLarge);
-            var (plane, size) = (frame.Width * frame.Height, frame.Bits > 8 ? 2 : 1);
+            var plane = frame.Width * frame.Height;
+            var size = frame.Bits > 8 ? 2 : 1;
             var bytes = new byte[checked(plane * frame.Samples * size)];
             Check(Decode(decoder, bytes, bytes.Length, stride: 0));
             var stored = new ushort[bytes.Length / size];
@@ -130,7 +131,10 @@ internal static partial class InstalledCodecs
         var header = NetpbmHeader().Match(Encoding.Latin1.GetString(file, 0, Math.Min(file.Length, 200)));
         if (!header.Success)
             throw new InvalidDataException("The decoder wrote no grey or colour picture.");
-        var (samples, width, height, bits) = (Number(1) == 5 ? 1 : 3, Number(2), Number(3), int.Log2(Number(4)) + 1);
+        var samples = Number(1) == 5 ? 1 : 3;
+        var width = Number(2);
+        var height = Number(3);
+        var bits = int.Log2(Number(4)) + 1;
         var stored = new ushort[checked(width * height * samples)];
         var pixels = file.AsSpan(header.Length);
         for (var i = 0; i < stored.Length; i++)

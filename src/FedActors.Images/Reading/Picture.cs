@@ -47,7 +47,8 @@ public sealed record Picture(int Width, int Height, int Channels, float[] Values
             foreach (var (first, weights) in columns)
                 for (var channel = 0; channel < Channels; channel++, to++)
                 {
-                    var (sum, from) = (0f, first * Channels + channel);
+                    var sum = 0f;
+                    var from = first * Channels + channel;
                     for (var i = 0; i < weights.Length; i++, from += Channels)
                         sum += weights[i] * row[from];
                     resized[to] = sum;

@@ -124,7 +124,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     // it rejects old certificates that other machines still accept.
     private void Compare(string whose, TimeSpan ahead)
     {
-        var (check, apart) = ($"clock against {whose}", ahead.Duration());
+        var check = $"clock against {whose}";
+        var apart = ahead.Duration();
         var what = apart < TimeSpan.FromSeconds(1)
             ? "both clocks agree"
             : $"this clock is {(ahead > TimeSpan.Zero ? "behind" : "ahead")} by "
@@ -190,8 +191,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                     Pooling = false
                 }.ToString());
             connection.Open();
-            var (mode, synchronous) = (Ask(connection, "PRAGMA journal_mode"),
-                Ask(connection, "PRAGMA synchronous"));
+            var mode = Ask(connection, "PRAGMA journal_mode");
+            var synchronous = Ask(connection, "PRAGMA synchronous");
             if (mode is not "wal" || synchronous is not 2L)
                 throw new FaultException(new Fault(FileFaults.JournalFailed,
                     $"The journal has journal_mode = {mode} and synchronous = {synchronous}. With these settings, "
@@ -422,8 +423,14 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     /// By how much the other clock is ahead of this one. If both agree, the other machine's time lies between question
     /// and answer.
     /// </summary>
-    internal static TimeSpan Ahead(DateTimeOffset asked, DateTimeOffset said, DateTimeOffset answered) =>
-        said < asked ? said - asked : said > answered ? said - answered : TimeSpan.Zero;
+    internal static TimeSpan Ahead(DateTimeOffset asked, DateTimeOffset said, DateTimeOffset answered)
+    {
+        if (said < asked)
+            return said - asked;
+        if (said > answered)
+            return said - answered;
+        return TimeSpan.Zero;
+    }
 
     // The running node updates this file whenever it hears the hub.
     private void CheckLine(string mark)
@@ -461,9 +468,9 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 throw new FaultException(unreconciled);
             if (!isRunning && refusal is null)
                 PrivacyLedgerFile.Open(files.Ledger, policy.Scope, isFlushed: true, out refusal)?.Dispose();
-            return refusal is null
-                ? isRunning ? "intact, in use by the running node" : "intact, and no other process is using it"
-                : throw new FaultException(refusal.ToFault(files.Ledger));
+            if (refusal is null)
+                return isRunning ? "intact, in use by the running node" : "intact, and no other process is using it";
+            throw new FaultException(refusal.ToFault(files.Ledger));
         });
     }
 

@@ -29,7 +29,8 @@ internal sealed class PolicyWatch(string path, SitePrivacy first, ILoggingAdapte
                 log.Error("This hospital releases nothing until its policy file is corrected: {Fault}", fault);
             else if (_hasRead)
                 log.Info("The policy in {File} has changed, and counts from now on", path);
-            (_text, _hasRead) = (text, true);
+            _text = text;
+            _hasRead = true;
             return _current;
         }
     }

@@ -107,7 +107,8 @@ public sealed class CanonicalWriter : IDisposable
     public void Dispose()
     {
         Return(_bytes);
-        (_bytes, _length) = ([], 0);
+        _bytes = [];
+        _length = 0;
     }
 
     /// <summary>Writes a field's length and returns the space for its bytes.</summary>

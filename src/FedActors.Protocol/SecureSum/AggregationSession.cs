@@ -295,7 +295,10 @@ public sealed class AggregationSession
     {
         if (IsOver)
             return SessionDecision.Accepted.Nothing;
-        (Phase, Aborted, _sum, _broadcast) = (AggregationPhase.Aborted, why, null, null);
+        Phase = AggregationPhase.Aborted;
+        Aborted = why;
+        _sum = null;
+        _broadcast = null;
         return new SessionDecision.Rejected(why, Ends: true);
     }
 
@@ -329,7 +332,8 @@ public sealed class AggregationSession
                     DropFrom(_u3, _signatures.ContainsKey);
                 if (TooFew(_signatures.Count, Spec.Thresholds.Quorum, "signed the survivors") is { } few)
                     return few;
-                (Phase, _broadcast) = (AggregationPhase.Unmasking, null);
+                Phase = AggregationPhase.Unmasking;
+                _broadcast = null;
                 return SessionDecision.Accepted.Nothing;
             case AggregationPhase.Unmasking:
                 return Open(deadlinePassed || Awaited.IsEmpty);
@@ -365,7 +369,9 @@ public sealed class AggregationSession
             return Abort(Refusal.By(AbortCode.BadSum,
                 $"the constant does not add up to {_u3.Length}: the sum is not published"));
         Sum = new OpenedSum(ImmutableCollectionsMarshal.AsImmutableArray(words), Digest.Of(words), _u3);
-        (Phase, _sum, _broadcast) = (AggregationPhase.Opened, null, null);
+        Phase = AggregationPhase.Opened;
+        _sum = null;
+        _broadcast = null;
         return SessionDecision.Accepted.Nothing;
     }
 
@@ -502,7 +508,8 @@ public sealed class AggregationSession
                 throw new InvalidOperationException(
                     $"A session that is {Phase} cannot follow {@event.GetType().Name}.");
         }
-        (_broadcast, _inboxes) = (null, null);
+        _broadcast = null;
+        _inboxes = null;
     }
 
     private byte[] Read(Stream? blob, Digest expected)

@@ -74,8 +74,10 @@ public static class BinaryField128
     /// <summary>The product of two elements.</summary>
     public static UInt128 Multiply(UInt128 a, UInt128 b)
     {
-        var (a0, a1) = ((ulong)a, (ulong)(a >> 64));
-        var (b0, b1) = ((ulong)b, (ulong)(b >> 64));
+        var a0 = (ulong)a;
+        var a1 = (ulong)(a >> 64);
+        var b0 = (ulong)b;
+        var b1 = (ulong)(b >> 64);
         var (low0, low1) = Carryless(a0, b0);
         var (high0, high1) = Carryless(a1, b1);
         var (middle0, middle1) = Carryless(a0 ^ a1, b0 ^ b1);                  // Karatsuba

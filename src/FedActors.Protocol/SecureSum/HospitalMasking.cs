@@ -58,11 +58,20 @@ public sealed class HospitalMasking : IDisposable
         HospitalId self, SiteKey key, Roster roster, MaskingPolicy policy, MaskingLedger ledger,
         MaskingLedger.Entry entry)
     {
-        (_self, _key, _roster, _policy, Ledger) = (self, key, roster, policy, ledger);
+        _self = self;
+        _key = key;
+        _roster = roster;
+        _policy = policy;
+        Ledger = ledger;
         var masked = entry.Masked;
-        (_spec, _session, _masked, _u2) = (masked.Spec, masked.Session, masked.Message, masked.Sharers);
-        (_u1Hash, _u2Hash) = (_masked.KeysHash, _masked.SharersHash);
-        (_consistency, _u3) = (entry.Signed?.Message, entry.Signed?.Hospitals ?? []);
+        _spec = masked.Spec;
+        _session = masked.Session;
+        _masked = masked.Message;
+        _u2 = masked.Sharers;
+        _u1Hash = _masked.KeysHash;
+        _u2Hash = _masked.SharersHash;
+        _consistency = entry.Signed?.Message;
+        _u3 = entry.Signed?.Hospitals ?? [];
         _response = entry.Released?.Message;
         Phase = _response is not null ? MaskingPhase.Released
             : _consistency is not null ? MaskingPhase.Signed
@@ -102,7 +111,8 @@ public sealed class HospitalMasking : IDisposable
         if (Refuses(spec, view) is { } refusal)
             return new MaskingDecision.Rejected(refusal, Ends: false, Decline(message, refusal.Code));
 
-        (_spec, _session) = (spec, session);
+        _spec = spec;
+        _session = session;
         _secrets = new MaskingSecrets(session, _self, _random, _agreements);
         _advertise = Signed(_secrets.Advertise() with { Ledger = view.Ledger });
         Phase = MaskingPhase.Advertised;
@@ -135,7 +145,8 @@ public sealed class HospitalMasking : IDisposable
         var graph = new MaskGraph(_spec!.Graph, _session, u1, [.. adverts.Select(advert => advert.Beacon)]);
         if (_secrets!.Split(graph, adverts, u1Hash, _random!, out var envelopes) is { } badKey)
             return End(AbortCode.BadKey, badKey, $"the platform refuses a key of {badKey}");
-        (_u1, _u1Hash) = (u1, u1Hash);
+        _u1 = u1;
+        _u1Hash = u1Hash;
         // Keep only the last ledger records (heads) of this hospital's neighbours in the mask graph. The list then
         // stays short, even in a cohort of thousands.
         _ledgers =

@@ -31,7 +31,8 @@ public sealed class LedgerWitness
     /// <param name="roster">Sorted by id.</param>
     public static ImmutableArray<HospitalId> Watched(HospitalId by, ImmutableArray<HospitalId> roster)
     {
-        var (own, count) = (roster.BinarySearch(by), Math.Min(MostWatched, roster.Length - 1));
+        var own = roster.BinarySearch(by);
+        var count = Math.Min(MostWatched, roster.Length - 1);
         return own < 0 ? [] : [.. Enumerable.Range(own + 1, count).Select(index => roster[index % roster.Length])];
     }
 

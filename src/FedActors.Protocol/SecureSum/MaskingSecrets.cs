@@ -30,7 +30,9 @@ internal sealed class MaskingSecrets : IDisposable
 
     public MaskingSecrets(Digest session, HospitalId self, IRandomSource random, SharedAgreements? agreements)
     {
-        (_session, _self, _agreements) = (session, self, agreements);
+        _session = session;
+        _self = self;
+        _agreements = agreements;
         _envelopeKey = EphemeralKey.Draw(random);
         _maskKey = EphemeralKey.Draw(random);
         agreements?.Leave(_envelopeKey);

@@ -60,7 +60,8 @@ public static class ShareDecoder
         while (2 * Degree(r1) >= m + threshold)
         {
             var (quotient, remainder) = Divide(r0, r1);
-            (r0, r1) = (r1, remainder);
+            r0 = r1;
+            r1 = remainder;
             (v0, v1) = (v1, Add(v0, Multiply(quotient, v1)));
         }
         var (polynomial, rest) = Divide(r1, v1);

@@ -24,7 +24,9 @@ public sealed class ImageGallery
     /// <param name="threshold">For yes and no: the probability from which a case counts as positive.</param>
     public ImageGallery(Predictions answers, ImmutableArray<string> classes, double threshold)
     {
-        (_answers, _classes, _threshold) = (answers, classes, threshold);
+        _answers = answers;
+        _classes = classes;
+        _threshold = threshold;
         if (answers.Truth.Kind is not (OutcomeKind.Binary or OutcomeKind.Class))
             return;
         var byDoubt = Enumerable.Range(0, answers.Truth.Rows).OrderBy(row => AnswerOf(row).Sureness).ToList();
@@ -77,10 +79,14 @@ public sealed class ImageGallery
     }
 
     // The file as text for a page. Empty if no browser can show it.
-    private static string SourceOf(byte[] file) =>
-        file is [0xff, 0xd8, ..] ? $"data:image/jpeg;base64,{Convert.ToBase64String(file)}"
-        : file is [0x89, 0x50, ..] ? $"data:image/png;base64,{Convert.ToBase64String(file)}"
-        : "";
+    private static string SourceOf(byte[] file)
+    {
+        if (file is [0xff, 0xd8, ..])
+            return $"data:image/jpeg;base64,{Convert.ToBase64String(file)}";
+        if (file is [0x89, 0x50, ..])
+            return $"data:image/png;base64,{Convert.ToBase64String(file)}";
+        return "";
+    }
 
     internal sealed record Figure(string Name, string Caption, string Image);
 }

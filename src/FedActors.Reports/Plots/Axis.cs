@@ -29,8 +29,10 @@ public sealed record Axis(
             step = Math.Max(1, step);
         var factor = isShare ? 100 : 1;
         var decimals = Math.Max(0, (int)-Math.Floor(Math.Log10(step * factor) + 1e-9));
-        var (first, last) = ((long)Math.Ceiling(from / step - 1e-9), (long)Math.Floor(to / step + 1e-9));
-        var (format, unit) = ($"N{decimals}", isShare ? " %" : "");
+        var first = (long)Math.Ceiling(from / step - 1e-9);
+        var last = (long)Math.Floor(to / step + 1e-9);
+        var format = $"N{decimals}";
+        var unit = isShare ? " %" : "";
         return new Axis(name, from, to, [.. Enumerable.Range(0, (int)(last - first + 1)).Select(i => (first + i) * step)
             .Select(at => (at, (at * factor).ToString(format, CultureInfo.InvariantCulture) + unit))]);
     }
@@ -43,9 +45,11 @@ public sealed record Axis(
         double most = double.PositiveInfinity, int ticks = 4, bool isShare = false)
     {
         var finite = values.Where(double.IsFinite).DefaultIfEmpty(0).ToList();
-        var (low, high) = (finite.Min(), finite.Max());
+        var low = finite.Min();
+        var high = finite.Max();
         var room = high > low ? 0.05 * (high - low) : 0.05 * Math.Max(Math.Abs(high), 0.1);
-        (low, high) = (Math.Max(least, low - room), Math.Min(most, high + room));
+        low = Math.Max(least, low - room);
+        high = Math.Min(most, high + room);
         return Between(name, low, high > low ? high : low + room, ticks, isShare);
     }
 
@@ -53,7 +57,8 @@ public sealed record Axis(
     public static Axis Ratios(string name, IEnumerable<double> values)
     {
         var finite = values.Where(value => value is > 0.01 and < 100).Append(0.8).Append(1.25).ToList();
-        var (low, high) = (finite.Min() / 1.05, finite.Max() * 1.05);
+        var low = finite.Min() / 1.05;
+        var high = finite.Max() * 1.05;
         double[] ticks = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
         var within = ticks.Where(tick => tick >= low && tick <= high).ToList();
         // There is room for five labels.

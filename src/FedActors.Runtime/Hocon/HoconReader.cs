@@ -33,7 +33,9 @@ public sealed class HoconReader : ISectionReader
 
     private HoconReader(HoconValue? value, string file, string path, List<Fault> faults)
     {
-        (_file, _path, _faults) = (file, path, faults);
+        _file = file;
+        _path = path;
+        _faults = faults;
         if (value is null || value.IsEmpty)
             return;
         if (!value.IsObject())
@@ -204,7 +206,8 @@ public sealed class HoconReader : ISectionReader
     /// <summary>A list of different hospitals. A missing list reads as empty.</summary>
     public ImmutableArray<HospitalId> Hospitals(string key)
     {
-        var (hospitals, seen) = (new List<HospitalId>(), new HashSet<string>());
+        var hospitals = new List<HospitalId>();
+        var seen = new HashSet<string>();
         foreach (var name in Texts(key))
         {
             if (!HospitalId.IsValid(name))

@@ -45,7 +45,11 @@ public static partial class HoconStructure
             return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
                 $"The text has more than {MostCharacters:#,0} characters.", Split);
         var open = new Stack<(char Mark, int Line, int Dots)>();
-        var (line, keys, levels, dots, at) = (1, 0, 0, 0, Place.Start);
+        var line = 1;
+        var keys = 0;
+        var levels = 0;
+        var dots = 0;
+        var at = Place.Start;
         for (var i = 0; i < text.Length; i++)
         {
             var c = text[i];
@@ -77,7 +81,8 @@ public static partial class HoconStructure
                     keys += c == '{' ? 1 : 0;
                     levels += 1 + dots;
                     open.Push((c, line, dots));
-                    (dots, at) = (0, Place.Start);
+                    dots = 0;
+                    at = Place.Start;
                     break;
                 case '}' or ']':
                     if (!open.TryPop(out var opened))
@@ -87,7 +92,8 @@ public static partial class HoconStructure
                     if (c == '}' && at == Place.Key)
                         return WithoutValue(line);
                     levels -= 1 + opened.Dots;
-                    (dots, at) = (opened.Dots, c == '}' ? Place.Closed : Place.Value);
+                    dots = opened.Dots;
+                    at = c == '}' ? Place.Closed : Place.Value;
                     break;
                 case ',' when !isInList:
                     if (at == Place.Key)
@@ -143,8 +149,11 @@ public static partial class HoconStructure
                 return new TextFault(RuntimeFaults.ConfigTooLarge, line,
                     $"The text has more than {MostKeys:#,0} keys and list entries.", Split);
         }
-        return open.TryPop(out var left) ? Unclosed(left.Line, $"A '{left.Mark}' is not closed.")
-            : at == Place.Key ? WithoutValue(line) : null;
+        if (open.TryPop(out var left))
+            return Unclosed(left.Line, $"A '{left.Mark}' is not closed.");
+        if (at == Place.Key)
+            return WithoutValue(line);
+        return null;
     }
 
     /// <summary>Reads a configuration file, but never more than <see cref="FirstFault(string)"/> needs to refuse it.

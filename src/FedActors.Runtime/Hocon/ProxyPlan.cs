@@ -16,7 +16,8 @@ public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
 
     public static ProxyPlan Read(HoconReader reader)
     {
-        var (text, user) = (reader.Text("address"), reader.Text("user", ""));
+        var text = reader.Text("address");
+        var user = reader.Text("user", "");
         var file = reader.FilePath("password-file", "");
         reader.Done();
         Uri? address = null;

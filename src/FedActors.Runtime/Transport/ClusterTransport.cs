@@ -39,8 +39,10 @@ public sealed class ClusterTransport : Akka.Remote.Transport.Transport
         system.WhenTerminated.ContinueWith(_ => empty.Terminate(), TaskScheduler.Default);
         _tcp = (Akka.Remote.Transport.Transport)Activator.CreateInstance(
             Type.GetType(AkkasTransport, throwOnError: true)!, empty, config)!;
-        (System, Config) = (system, config);
-        (SchemeIdentifier, MaximumPayloadBytes) = (_tcp.SchemeIdentifier, _tcp.MaximumPayloadBytes);
+        System = system;
+        Config = config;
+        SchemeIdentifier = _tcp.SchemeIdentifier;
+        MaximumPayloadBytes = _tcp.MaximumPayloadBytes;
     }
 
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen() => _tcp.Listen();

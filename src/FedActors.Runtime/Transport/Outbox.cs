@@ -47,7 +47,8 @@ public sealed class Outbox(bool keepsLast, int limit)
     /// its turn comes. So a peer that confirms nothing cannot fill the memory.</summary>
     public ImmutableArray<SessionProtocol.Envelope> Batch()
     {
-        var (count, bytes) = (0, 0);
+        var count = 0;
+        var bytes = 0;
         while ((count < _signed.Count || SignNext())
             && (bytes += _signed[count].Bytes.Length + OverheadBytes) <= BatchBytes)
             count++;

@@ -63,7 +63,8 @@ public sealed class SessionEndpoint(
         if (++_nextPart < piece.Parts)
             return new SessionStep.Known();
         var bytes = _whole.WrittenSpan.ToArray();
-        (_whole, _nextPart) = (new(), 0);
+        _whole = new();
+        _nextPart = 0;
         return new SessionStep.Whole(piece.Conversation, piece.Manifest, bytes);
     }
 }

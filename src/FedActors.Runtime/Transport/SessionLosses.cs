@@ -25,7 +25,8 @@ public sealed class SessionLosses
     /// <returns>A fault for the log when the losses become frequent; else null.</returns>
     public Fault? Add(HospitalId hospital, DateTimeOffset now)
     {
-        (_count, _last) = (now - _last < Soon ? _count + 1 : 1, now);
+        _count = now - _last < Soon ? _count + 1 : 1;
+        _last = now;
         return _count != Suspicious ? null : new Fault(RuntimeFaults.KeyUsedTwice,
             $"{hospital} loses its session again and again. Probably two nodes use its key.", "",
             $"Stop one of the nodes. If {hospital} runs only one node, its key may be stolen: suspend the hospital, "

@@ -57,7 +57,8 @@ public sealed record Baselines(
             while (Interlocked.Decrement(ref next) is >= 0 and var at)
                 fits[at] = Fit(model, tables[at], data.Test, plan, threshold);
         }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
-        var (pooled, alone) = (fits[^1], fits[..^1]);
+        var pooled = fits[^1];
+        var alone = fits[..^1];
         var without = hospitals.Where((_, h) => alone[h].Metrics is null).Select(one => one.Hospital).ToArray();
         return new Baselines(
             pooled.Parameters, pooled.Metrics,

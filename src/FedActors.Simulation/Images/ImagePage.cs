@@ -21,7 +21,8 @@ public static class ImagePage
     public static string Render(
         TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
     {
-        var (known, outputs) = (model.Preparation with { Inputs = [] }, answers.Length / table.Rows);
+        var known = model.Preparation with { Inputs = [] };
+        var outputs = answers.Length / table.Rows;
         if (known.Target.Columns.Append(PatientSource.FileColumn)
             .FirstOrDefault(name => table.Find(name) is null) is { } missing)
             throw new FaultException(new Fault(DataFaults.UnknownColumn,
