@@ -70,10 +70,12 @@ internal static class ConfigCommands
                 output.WriteLine($"{new string(' ', 6 + width + 2)}fix: {finding.Fix}");
         }
         output.WriteLine();
-        output.WriteLine(!isReady ? "Not ready."
-            : findings.Any(finding => finding.Code == RuntimeFaults.HubUnreachable.Code())
-                ? "Ready to start, but the hub did not answer. See the warning above."
-            : "Ready.");
+        if (!isReady)
+            output.WriteLine("Not ready.");
+        else if (findings.Any(finding => finding.Code == RuntimeFaults.HubUnreachable.Code()))
+            output.WriteLine("Ready to start, but the hub did not answer. See the warning above.");
+        else
+            output.WriteLine("Ready.");
     }
 
     private static string Prefix(string code) => code.Length == 0 ? "" : code + "  ";

@@ -196,9 +196,9 @@ internal static class LedgerCommands
         void Line(string name, string value) => output.WriteLine($"{name,-14}{value}");
         Line("scope", ledger.Scope);
         Line("spent", $"{ledger.Spent}");
-        var capOf = !isOfLedger ? "set by the policy"
-            : ledger.Grants.Any() ? "as of the last grant"
-            : "as of the ledger's creation";
+        var capOf = "set by the policy";
+        if (isOfLedger)
+            capOf = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
         Line("cap", $"{cap}, {capOf}");
         Line("left", $"{Left(ledger, cap)}");
         if (ledger.Spent.Epsilon > cap.Epsilon || ledger.Spent.Delta > cap.Delta)
@@ -210,10 +210,12 @@ internal static class LedgerCommands
         Line("head", $"{ledger.Head}");
         foreach (var grant in ledger.Grants)
         {
-            var cost = !grant.Counts ? "given back"
-                : grant.Terms.Release is DpEvent.DeclaredGaussian
-                    ? $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})"
-                : $"{grant.Terms.Cost}";
+            var cost = grant switch
+            {
+                { Counts: false } => "given back",
+                { Terms.Release: DpEvent.DeclaredGaussian } => $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})",
+                _ => $"{grant.Terms.Cost}",
+            };
             var closed = grant.IsClosed ? ", closed" : "";
             Line("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} rounds charged{closed}, "
                 + $"granted {grant.At:yyyy-MM-dd}");

@@ -131,9 +131,11 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
         if (Axes is not [var target, var axis])
             return [];
         var rows = counts.Chunk(axis.Groups).Select(row => row.ToImmutableArray()).ToArray();
-        ImmutableArray<string> names = !target.Edges.IsDefaultOrEmpty ? ["no", "yes"]
-            : !IsNoisy && rows[^2].Sum() > 0 ? target.Input.Values.Add(target.Input.Others)
-            : target.Input.Values;
+        var names = target.Input.Values;
+        if (!target.Edges.IsDefaultOrEmpty)
+            names = ["no", "yes"];
+        else if (!IsNoisy && rows[^2].Sum() > 0)
+            names = names.Add(target.Input.Others);
         return [.. names.Zip(rows)];
     }
 }

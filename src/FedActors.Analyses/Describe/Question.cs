@@ -47,8 +47,11 @@ public abstract record Question
         foreach (var question in questions)
         {
             if (question is PatientsQuestion { GapsIn: null } who)
-                records = (!who.AlsoTests ? records : tests is null ? train : Records.All([train, tests]))
-                    .Usable(who.Who);
+            {
+                if (who.AlsoTests)
+                    records = tests is null ? train : Records.All([train, tests]);
+                records = records.Usable(who.Who);
+            }
             asked.Add((question, records));
         }
         var counts = asked.ConvertAll(one => new double[one.Question.Length]);

@@ -66,7 +66,9 @@ public sealed class FederatedAdaptive(SecondMoment moment, double rate, double b
     private double Second(double v, double square) => moment switch
     {
         SecondMoment.Adagrad => v + square,
-        SecondMoment.Yogi => v > square ? v - (1 - beta2) * square : v < square ? v + (1 - beta2) * square : v,
+        SecondMoment.Yogi when v > square => v - (1 - beta2) * square,
+        SecondMoment.Yogi when v < square => v + (1 - beta2) * square,
+        SecondMoment.Yogi => v,
         SecondMoment.Adam => beta2 * v + (1 - beta2) * square,
         _ => throw new InvalidOperationException($"Unknown second moment: {moment}."),
     };

@@ -139,9 +139,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
                 + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
         var tests = new bool[patients];
         var trains = new bool[patients];
-        var isHeldOut = roles.HeldOutColumn is not null ? []
-            : roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words)
-            : holdout.HoldsOut(rowKeys!);
+        var isHeldOut = roles switch
+        {
+            { HeldOutColumn: not null } => [],
+            { PatientColumn: { } ids } => holdout.HoldsOut(ids.Words),
+            _ => holdout.HoldsOut(rowKeys!),
+        };
         for (var row = 0; row < table.Rows; row++)
         {
             var isTest = HospitalAt(row) < 0 && !isFold || (roles.HeldOutColumn is { } column
@@ -226,9 +229,13 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         Records Sorted(List<int>? rows)
         {
             int[] order = [.. rows ?? []];
-            var patientKeys = roles.PatientColumn is not { } names ? null
-                : order.Length > MostWithSha256 ? Array.ConvertAll(order, row => QuickKeyOf(names.Text(row)!))
-                : Array.ConvertAll(KeysOf([.. order.Select(row => names.Text(row)!)]), key => (ulong)key);
+            var patientKeys = roles.PatientColumn switch
+            {
+                null => null,
+                var names when order.Length > MostWithSha256 =>
+                    Array.ConvertAll(order, row => QuickKeyOf(names.Text(row)!)),
+                var names => Array.ConvertAll(KeysOf([.. order.Select(row => names.Text(row)!)]), key => (ulong)key),
+            };
             // Without row keys, each patient has one row.
             var keys = new UInt128[order.Length];
             for (var i = 0; i < keys.Length; i++)
@@ -306,8 +313,10 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
             for (var k = 0; k < columns.Length; k++)
             {
                 var (column, words) = columns[k];
-                own.Values[k] = !column.IsText ? BitConverter.DoubleToInt64Bits(column.Number(row) + 0.0)  // -0 is 0
-                    : column.Code(row) < 0 ? 0 : words[column.Code(row)];
+                if (column.IsText)
+                    own.Values[k] = column.Code(row) < 0 ? 0 : words[column.Code(row)];
+                else
+                    own.Values[k] = BitConverter.DoubleToInt64Bits(column.Number(row) + 0.0);       // -0 is 0
             }
             keys[row] = KeyOf(MemoryMarshal.AsBytes(own.Values.AsSpan()), own.Hash);
             return own;

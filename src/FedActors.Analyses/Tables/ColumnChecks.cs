@@ -149,9 +149,11 @@ public static partial class ColumnChecks
     public static string? CensoredEvent(TargetPlan target, string query)
     {
         var alias = $@"\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)";
-        var column = Regex.Match(query, PlainColumn + alias, RegexOptions.IgnoreCase) is { Success: true } renamed
-            ? renamed.Groups["column"].Value
-            : Regex.IsMatch(query, alias, RegexOptions.IgnoreCase) ? "" : target.Event;
+        var column = target.Event;
+        if (Regex.Match(query, PlainColumn + alias, RegexOptions.IgnoreCase) is { Success: true } renamed)
+            column = renamed.Groups["column"].Value;
+        else if (Regex.IsMatch(query, alias, RegexOptions.IgnoreCase))
+            column = "";
         return target.Event.Length > 0 && DeniesEvent(column)
             ? $"The job takes 1 in '{column}' as the event. If 1 means censored, all results are wrong. "
                 + $"Then write in the query: {Sql.Name(column)} = 0 AS {Sql.Name(target.Event)}."
@@ -187,8 +189,9 @@ public static partial class ColumnChecks
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
             : null;
-        var numbers = target.Time.Length > 0 ? table.Find(target.Time)
-            : target.Kind is null or OutcomeKind.Real ? labels : null;
+        var numbers = target.Kind is null or OutcomeKind.Real ? labels : null;
+        if (target.Time.Length > 0)
+            numbers = table.Find(target.Time);
         if (numbers is { HoldsWords: false } && !column.HoldsWords)
         {
             var pairs = PairsOf(column, numbers, rows);

@@ -219,8 +219,9 @@ public static class PreparedTable
                 var row = rows[i];
                 var into = inputs.Slice(i * width + at, length);
                 var isMissing = column.IsMissing(row);
-                var value = isMissing ? 0 : column.IsText ? codes[column.Code(row)]
-                    : IndexOf(input, column.Number(row));
+                var value = 0;
+                if (!isMissing)
+                    value = column.IsText ? codes[column.Code(row)] : IndexOf(input, column.Number(row));
                 if (value == input.Values.Length)
                     isMissing = true;
                 else if (value > 0)

@@ -235,9 +235,16 @@ public sealed partial class Column
     internal Column With(Func<string, string?> wordFor)
     {
         var different = new OrderedDictionary<string, int>();
-        int[] codes = [.. Words.Select(wordFor).Select(word =>
-            word is null ? -1 : different.TryAdd(word, different.Count) ? different.Count - 1 : different[word])];
+        int[] codes = [.. Words.Select(wordFor).Select(Number)];
         return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
+
+        int Number(string? word)
+        {
+            if (word is null)
+                return -1;
+            different.TryAdd(word, different.Count);
+            return different[word];
+        }
     }
 
     /// <summary>

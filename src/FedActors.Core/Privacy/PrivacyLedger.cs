@@ -242,9 +242,9 @@ public sealed class PrivacyLedger
         var newest = heads.Max(head => (long?)head.Sequence);
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
         // Without a head, any number of records may be missing.
-        var lost = newest is null ? long.MaxValue
-            : newest > ReconciledAt ? Math.Max(0, newest.Value - shared.Sequence)
-            : 0;
+        var lost = long.MaxValue;
+        if (newest is not null)
+            lost = newest > ReconciledAt ? Math.Max(0, newest.Value - shared.Sequence) : 0;
         var used = Grants.SelectMany(grant => Enumerable.Repeat(
             new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt), (int)Math.Min(lost, grant.Left)));
         // The reconciliation comes first, because it covers all heads up to its own number.

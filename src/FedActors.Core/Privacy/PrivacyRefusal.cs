@@ -70,11 +70,13 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <param name="Own">The head that the hospital shows, or null if it shows none.</param>
     public sealed record LedgerRollback(LedgerHead? Own, LedgerHead Witnessed) : PrivacyRefusal(
         PrivacyFaults.LedgerRollback,
-        (Own is not { } own ? $"The hospital shows no ledger, but it had already signed record {Witnessed.Sequence}."
-            : own.Sequence < Witnessed.Sequence
-                ? $"The ledger ends at record {own.Sequence}, but it had already signed record {Witnessed.Sequence}."
-            : $"The ledger's record {Witnessed.Sequence} differs from the one that it had signed.")
-            + " The ledger was restored or replaced.",
+        Own switch
+        {
+            null => $"The hospital shows no ledger, but it had already signed record {Witnessed.Sequence}.",
+            { } own when own.Sequence < Witnessed.Sequence =>
+                $"The ledger ends at record {own.Sequence}, but it had already signed record {Witnessed.Sequence}.",
+            _ => $"The ledger's record {Witnessed.Sequence} differs from the one that it had signed.",
+        } + " The ledger was restored or replaced.",
         "Find the cause. Then run 'fedactors privacy reconcile', which charges the difference.");
 
     /// <summary>The hub has a head that does not match the ledger, and that the hospital's present key has not signed.

@@ -12,8 +12,8 @@ namespace FedActors.Core.Steps;
 /// What the analyses of a job have found: at most one record of each type. A later analysis reads the records of
 /// earlier ones. Immutable.
 /// </summary>
-/// <remarks>The bytes hold one line for each record: its <see cref="FindingAttribute"/> key, a space, and JSON. JSON keeps every bit of a
-/// double. A record must not contain a collection without a fixed order.</remarks>
+/// <remarks>The bytes hold one line for each record: its <see cref="FindingAttribute"/> key, a space, and JSON.
+/// JSON keeps every bit of a double. A record must not contain a collection without a fixed order.</remarks>
 public sealed class Findings
 {
     // No record has this key.

@@ -38,17 +38,22 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 
     private static ColumnProfile OfOther(Column column, int[] rows, int missing, string type)
     {
-        var (kind, remark) = type.StartsWith("DATE", StringComparison.Ordinal)
-            || type.StartsWith("TIMESTAMP", StringComparison.Ordinal)
-                ? ("date", column.Words.Any(date => string.CompareOrdinal(date, InAYear) > 0)
-                    ? "Some dates lie in the future, because their years have two digits. Write: "
-                        + $"if({Sql.Name(column.Name)} > current_date, {Sql.Name(column.Name)} - INTERVAL 100 YEARS, "
-                        + $"{Sql.Name(column.Name)})."
-                    : $"Make it a number, for example date_diff('day', \"{column.Name}\", another_date).")
-            : type.StartsWith("TIME", StringComparison.Ordinal)
-                ? ("time", $"Make it a number, for example hour(\"{column.Name}\").")
-            : ("structure", "Leave it out, or select a part of it.");
-        return new ColumnProfile(column.Name, kind, missing, Frequent(column, rows), remark);
+        var other = new ColumnProfile(
+            column.Name, "structure", missing, Frequent(column, rows), "Leave it out, or select a part of it.");
+        if (type.StartsWith("DATE", StringComparison.Ordinal) || type.StartsWith("TIMESTAMP", StringComparison.Ordinal))
+            return other with { Kind = "date", Remark = AdviseOnDates(column) };
+        if (type.StartsWith("TIME", StringComparison.Ordinal))
+            return other with { Kind = "time", Remark = $"Make it a number, for example hour(\"{column.Name}\")." };
+        return other;
+    }
+
+    private static string AdviseOnDates(Column column)
+    {
+        if (!column.Words.Any(date => string.CompareOrdinal(date, InAYear) > 0))
+            return $"Make it a number, for example date_diff('day', \"{column.Name}\", another_date).";
+        var name = Sql.Name(column.Name);
+        return "Some dates lie in the future, because their years have two digits. Write: "
+            + $"if({name} > current_date, {name} - INTERVAL 100 YEARS, {name}).";
     }
 
     private static ColumnProfile OfNumbers(Column column, int[] rows, int missing)
@@ -61,25 +66,36 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         var most = numbers.Max();
         var isWhole = numbers.TrueForAll(n => n == Math.Floor(n));
         var isBinary = numbers.TrueForAll(number => number is 0 or 1);
-        var remark = most >= Rounded
-                ? "Such long numbers are rounded. If they are ids, read them as text: "
-                    + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}})."
-            : least == most ? SingleValue(column, missing)
-            : rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows)
-                ? "Every row has a different value, so the column looks like a patient id."
-            : isWhole && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
-            : NumberChecks.Doubt(column, rows.Length) is { } doubt ? doubt
-            : !column.IsText ? ""
-            : column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList()
-                is { Count: > 0 } others
-                ? $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
-                    + "Correct them, or declare them as missing."
-                : "The numbers have commas. The range shows how they are read.";
-        var share = numbers.Average();
-        return new ColumnProfile(
-            column.Name, isBinary ? "yes or no" : isWhole ? "whole number" : "number", missing,
-            isBinary ? string.Create(CultureInfo.InvariantCulture, $"{100 * share:0.#} % yes")
-                : $"{Text(least)} to {Text(most)}, mean {Text(share)}", remark);
+        var mean = numbers.Average();
+        if (isBinary)
+        {
+            var share = string.Create(CultureInfo.InvariantCulture, $"{100 * mean:0.#} % yes");
+            return new ColumnProfile(column.Name, "yes or no", missing, share, Advise());
+        }
+        var range = $"{Text(least)} to {Text(most)}, mean {Text(mean)}";
+        return new ColumnProfile(column.Name, isWhole ? "whole number" : "number", missing, range, Advise());
+
+        string Advise()
+        {
+            if (most >= Rounded)
+                return "Such long numbers are rounded. If they are ids, read them as text: "
+                    + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
+            if (least == most)
+                return SingleValue(column, missing);
+            if (rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows))
+                return "Every row has a different value, so the column looks like a patient id.";
+            if (isWhole && HospitalChecks.IsPatientName(column.Name))
+                return LikeAnId;
+            if (NumberChecks.Doubt(column, rows.Length) is { } doubt)
+                return doubt;
+            if (!column.IsText)
+                return "";
+            var others = column.Words.Where((_, k) => double.IsNaN(column.NumbersOfWords[k])).Take(3).ToList();
+            if (others.Count == 0)
+                return "The numbers have commas. The range shows how they are read.";
+            return $"Some values are not numbers, such as {string.Join(", ", others.Select(Short))}. "
+                + "Correct them, or declare them as missing.";
+        }
     }
 
     private static ColumnProfile OfWords(Column column, int[] rows, int missing)
@@ -98,10 +114,18 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         return new ColumnProfile(
             column.Name, isUnique || words.Length > 0.5 * known && known >= 20 ? "text" : "category", missing,
             $"{words.Length:#,0} value{(words.Length == 1 ? "" : "s")}: {Frequent(column, rows)}",
-            isUnique && HospitalChecks.IsPatientName(column.Name) ? LikeAnId
-                : isUnique ? "Nearly every row has another value, so it looks like a name or a free text."
-                : words.Length == 1 ? SingleValue(column, missing)
-                : ColumnChecks.CaseAdvice(column.Name, words) ?? "");
+            Advise());
+
+        string Advise()
+        {
+            if (isUnique && HospitalChecks.IsPatientName(column.Name))
+                return LikeAnId;
+            if (isUnique)
+                return "Nearly every row has another value, so it looks like a name or a free text.";
+            if (words.Length == 1)
+                return SingleValue(column, missing);
+            return ColumnChecks.CaseAdvice(column.Name, words) ?? "";
+        }
     }
 
     private static string SingleValue(Column column, int missing) =>
@@ -139,8 +163,10 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         string[] order = first[0].Length == 4 ? ["%Y", "%m", "%d"]
             : [isMonthFirst ? "%m" : "%d", isMonthFirst ? "%d" : "%m", first[2].Length == 4 ? "%Y" : "%y"];
         var time = text.Count(c => c == ':') switch { 0 => "", 1 => "%H:%M", _ => "%H:%M:%S" };
-        return $"'{string.Join(text.First(c => !char.IsAsciiDigit(c)), order)}"
-            + (time.Length == 0 ? "'" : text.Contains('T', StringComparison.Ordinal) ? $"T{time}'" : $" {time}'");
+        var date = string.Join(text.First(c => !char.IsAsciiDigit(c)), order);
+        if (time.Length == 0)
+            return $"'{date}'";
+        return text.Contains('T', StringComparison.Ordinal) ? $"'{date}T{time}'" : $"'{date} {time}'";
     }
 
     private static string Frequent(Column column, int[] rows) => string.Join(", ", rows

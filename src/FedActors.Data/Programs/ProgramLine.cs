@@ -203,7 +203,9 @@ internal sealed class ProgramLine : IDisposable
             {
                 // The program took a file back, or the other machine is away. Look again later.
             }
-            pause = hasNews ? ShortestPause : 1.2 * pause < LongestPause ? 1.2 * pause : LongestPause;
+            pause = hasNews ? ShortestPause : 1.2 * pause;
+            if (pause > LongestPause)
+                pause = LongestPause;
             await Task.Delay(pause, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

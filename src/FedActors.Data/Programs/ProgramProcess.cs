@@ -81,9 +81,11 @@ internal sealed class ProgramProcess
         foreach (var name in (string[])[.. Writable, Tasks, Scratch])
             Directory.CreateDirectory(Path.Combine(folder, name));
         string[] line = [.. Sandbox.IsHere ? Sandbox.Around(launch) : launch.Command];
-        var start = OperatingSystem.IsWindows() ? new ProcessStartInfo(line[0], line[1..])
-            : OperatingSystem.IsLinux() ? new ProcessStartInfo("setsid", ["sh", "-c", Script, folder, .. line])
-            : new ProcessStartInfo("sh", ["-c", Script, folder, .. line]);
+        if (!OperatingSystem.IsWindows())
+            line = ["sh", "-c", Script, folder, .. line];
+        if (OperatingSystem.IsLinux())
+            line = ["setsid", .. line];
+        var start = new ProcessStartInfo(line[0], line[1..]);
         start.WorkingDirectory = Path.Combine(folder, launch.Version);
         SetVariables(start.Environment, launch, gpus);
         var process = gpus is null ? ChildProcess.Start(start) : gpus.Start(() => ChildProcess.Start(start));

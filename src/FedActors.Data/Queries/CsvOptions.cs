@@ -139,26 +139,30 @@ internal sealed class CsvOptions(PatientSource source, CsvDialect dialect, IColl
             var name = file.Name;
             var first = line.Cells[0];
             var isShort = line.Cells.Length < line.Columns;
-            var filter = line.Subtotal.Length > 0 ? $"'{line.Subtotal}"
-                : first.Length > 0 ? Sql.Text(first) : "IS NOT NULL";
+            var filter = first.Length > 0 ? Sql.Text(first) : "IS NOT NULL";
+            if (line.Subtotal.Length > 0)
+                filter = $"'{line.Subtotal}";
             if (isShort ? Gives("ignore_errors", "null_padding", "comment")
                 : source.Query.Contains(filter, StringComparison.OrdinalIgnoreCase))
                 continue;
             // Without a header, the first line is a patient.
             var column = source.MayQuote ? Sql.Name(line.FirstColumn) : "COLUMN";
-            throw new FaultException(new Fault(DataFaults.QueryFailed,
-                isShort ? $"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
-                        + "so it is not a whole patient."
-                    : line.Subtotal.Length > 0 ? $"{name} has lines with subtotals among the patients."
-                    : $"The last line of {name} looks like a total or a remark, not like a patient.",
-                source.Where,
-                isShort ? "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
-                        + "read_csv('FILE', delim = ',', header = true, ignore_errors = true)."
-                    : line.Subtotal.Length > 0 ? "Delete all such lines, or leave them out in the query: "
-                        + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE."
-                    : "Delete this line, or leave it out in the query: WHERE " + column + (first.Length == 0
-                        ? " IS NOT NULL."
-                        : $" IS DISTINCT FROM {(source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'")}.")));
+            if (isShort)
+                throw Refuse($"The last line of {name} has {line.Cells.Length} of {line.Columns} cells, "
+                        + "so it is not a whole patient.",
+                    "If the export stopped early, repeat it. Else delete this line, or leave out all such lines: "
+                        + "read_csv('FILE', delim = ',', header = true, ignore_errors = true).");
+            if (line.Subtotal.Length > 0)
+                throw Refuse($"{name} has lines with subtotals among the patients.",
+                    "Delete all such lines, or leave them out in the query: "
+                        + $"WHERE ({column} ILIKE '{line.Subtotal}%') IS NOT TRUE.");
+            var word = source.MayQuote ? Sql.Text(first) : "'ITS FIRST WORD'";
+            var condition = first.Length == 0 ? "IS NOT NULL" : $"IS DISTINCT FROM {word}";
+            throw Refuse($"The last line of {name} looks like a total or a remark, not like a patient.",
+                $"Delete this line, or leave it out in the query: WHERE {column} {condition}.");
+
+            FaultException Refuse(string what, string fix) =>
+                new(new Fault(DataFaults.QueryFailed, what, source.Where, fix));
         }
     }
 

@@ -192,10 +192,15 @@ internal sealed class MixingSearch
         new(query, query.Outputs(), with);
 
     // Null for a table or a file.
-    private static Subquery? SubqueryIn(JsonNode table, ImmutableDictionary<string, Subquery> with) =>
-        (table["subquery"]?["node"] is { } query ? SubqueryOf(query, with)
-            : table.Text("schema_name").Length == 0 ? with.GetValueOrDefault(table.Text("table_name"))
-            : null)?.Renamed(table.Names("column_name_alias"));
+    private static Subquery? SubqueryIn(JsonNode table, ImmutableDictionary<string, Subquery> with)
+    {
+        var aliases = table.Names("column_name_alias");
+        if (table["subquery"]?["node"] is { } query)
+            return SubqueryOf(query, with)?.Renamed(aliases);
+        if (table.Text("schema_name").Length > 0)
+            return null;
+        return with.GetValueOrDefault(table.Text("table_name"))?.Renamed(aliases);
+    }
 
     // The name of a table, or the last file of a function such as read_csv. Empty for other functions.
     private static string NameOf(JsonNode table) => !ReadsFile(table) ? table.Text("table_name")

@@ -42,9 +42,12 @@ internal static partial class QueryFaults
             : "";
         message = Position().Replace(message, "");
         // Only three classes are about the query itself. 42: syntax and rights. 25: read-only. 0A: not supported.
-        var said = source.MayQuote ? Shown(message)
-            : state is "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] ? Hidden(message, source.Query)
-            : $"error {state}. The message can quote a patient, so it is not shown here.";
+        var said = state switch
+        {
+            _ when source.MayQuote => Shown(message),
+            "" or ['4', '2', ..] or ['2', '5', ..] or ['0', 'A', ..] => Hidden(message, source.Query),
+            _ => $"error {state}. The message can quote a patient, so it is not shown here.",
+        };
         return new FaultException(new Fault(DataFaults.QueryFailed, $"The database refused the query{line}: {said}",
             source.Where, FixOf(message, source)));
     }

@@ -200,7 +200,9 @@ internal static partial class QueryFiles
         ImmutableArray<string> found =
             [.. names.SelectMany(name => FilesOf(source, name.Value.Replace("''", "'", StringComparison.Ordinal)))];
         var reader = isArgument ? ReaderBefore(before) : FunctionFor(names[0].Value);
-        var own = reader == "read_csv" && !found.All(IsCsv) ? null : isArgument ? ArgumentsAfter(match, query) : "";
+        string? own = null;
+        if (reader != "read_csv" || found.All(IsCsv))
+            own = isArgument ? ArgumentsAfter(match, query) : "";
         var options = reader == "read_csv" && own is not null
             ? new CsvOptions(source, ReadDialect(own), notes).For(found)
             : "";

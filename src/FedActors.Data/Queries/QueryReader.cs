@@ -338,7 +338,7 @@ internal static class QueryReader
                     break;
                 case BooleanArray array:
                     for (var i = 0; i < array.Length; i++)
-                        Add(array.GetValue(i) is { } value ? value ? 1 : 0 : double.NaN);
+                        Add(array.GetValue(i) switch { true => 1, false => 0, null => double.NaN });
                     break;
                 // A sum of whole numbers can have more digits than a decimal.
                 case Decimal128Array array:

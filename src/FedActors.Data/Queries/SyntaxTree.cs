@@ -25,9 +25,12 @@ internal static class SyntaxTree
 
     /// <summary>The names of a query's columns. A column without a name gets its place as its name.</summary>
     public static List<string> Outputs(this JsonNode? query) => [.. query.Selected().Select((item, place) =>
-        item.Text("type") == "STAR" ? Star
-        : item.Text("alias") is { Length: > 0 } alias ? alias
-        : item.Names("column_names").LastOrDefault($"#{place}"))];
+    {
+        if (item.Text("type") == "STAR")
+            return Star;
+        var alias = item.Text("alias");
+        return alias.Length > 0 ? alias : item.Names("column_names").LastOrDefault($"#{place}");
+    })];
 
     public static IEnumerable<JsonNode> Children(this JsonNode? node) =>
         (node is JsonObject part ? part.Select(field => field.Value) : node as JsonArray ?? []).OfType<JsonNode>();

@@ -52,9 +52,13 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         get
         {
             lock (_gate)
-                return _unusable ?? (_ledger.Contradiction is { } witnessed
-                    ? new PrivacyRefusal.LedgerRollback(_ledger.Head, witnessed)
-                    : IsUnchanged(_ledger.Head) ? null : new PrivacyRefusal.LedgerReplaced());
+            {
+                if (_unusable is not null)
+                    return _unusable;
+                if (_ledger.Contradiction is { } witnessed)
+                    return new PrivacyRefusal.LedgerRollback(_ledger.Head, witnessed);
+                return IsUnchanged(_ledger.Head) ? null : new PrivacyRefusal.LedgerReplaced();
+            }
         }
     }
 

@@ -25,9 +25,9 @@ internal sealed class ConnectionLimit<TPeer>(int each, int inAll) where TPeer : 
                 _open[peer] = own = [];
             own.AddLast(place = new Place(this, peer, ++_entered, abort));
             _count++;
-            var crowded = own.Count > each ? own
-                : _count > inAll ? _open.Values.MaxBy(places => (places.Count, -places.First!.Value.Number))
-                : null;
+            var crowded = own.Count > each ? own : null;
+            if (_count > inAll)
+                crowded ??= _open.Values.MaxBy(places => (places.Count, -places.First!.Value.Number));
             lost = crowded?.First!.Value;
             lost?.Dispose();
         }

@@ -73,9 +73,9 @@ public sealed class HospitalMasking : IDisposable
         _consistency = entry.Signed?.Message;
         _u3 = entry.Signed?.Hospitals ?? [];
         _response = entry.Released?.Message;
-        Phase = _response is not null ? MaskingPhase.Released
-            : _consistency is not null ? MaskingPhase.Signed
-            : MaskingPhase.Masked;
+        Phase = _consistency is null ? MaskingPhase.Masked : MaskingPhase.Signed;
+        if (_response is not null)
+            Phase = MaskingPhase.Released;
     }
 
     /// <summary>The current phase.</summary>
@@ -175,9 +175,12 @@ public sealed class HospitalMasking : IDisposable
         if (message.To != _self)
             return Ignore(AbortCode.ViewMismatch, "the inbox is another hospital's");
         if (_masked is not null)
-            return _inbox is null || _inbox == message.Content()
-                ? HospitalSet.SharersHash(_session, message.Sharers) == _u2Hash ? Repeat(_masked) : TwoInboxes()
-                : TwoInboxes();
+        {
+            var isSame = _inbox is null || _inbox == message.Content();
+            if (isSame && HospitalSet.SharersHash(_session, message.Sharers) == _u2Hash)
+                return Repeat(_masked);
+            return TwoInboxes();
+        }
         if (Phase != MaskingPhase.Shared)
             return Ignore(AbortCode.WrongPhase, "an inbox before this hospital shared its secrets");
 

@@ -75,11 +75,13 @@ public static class ResultText
         double.IsFinite(share) ? (100 * share).ToString("0.0", CultureInfo.InvariantCulture) + " %" : None;
 
     /// <summary>A metric with its usual number of decimals.</summary>
-    public static string Of(Metric metric, double value) =>
-        MetricInfo.Of(metric).IsPercent ? Percent(value)
-            // The target decides the size of an error.
-            : HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4)
-            : Number(value);
+    public static string Of(Metric metric, double value)
+    {
+        if (MetricInfo.Of(metric).IsPercent)
+            return Percent(value);
+        // The target decides the size of an error.
+        return HasUnit(metric) && Math.Abs(value) is < 0.1 or >= 1000 ? Short(value, 4) : Number(value);
+    }
 
     /// <summary>A count. A mean of counts has one decimal.</summary>
     public static string Count(double? count) => Formatted(count, "#,0.#");

@@ -378,8 +378,13 @@ public sealed class HoconReader : ISectionReader
 
     private static string Show(HoconValue value)
     {
-        var text = value.IsString() ? value.GetString() ?? "null"
-            : value.IsArray() ? "[...]" : value.IsObject() ? "{...}" : "";
+        var text = value switch
+        {
+            _ when value.IsString() => value.GetString() ?? "null",
+            _ when value.IsArray() => "[...]",
+            _ when value.IsObject() => "{...}",
+            _ => "",
+        };
         if (Fault.MayHoldPassword(text))
             return "...";
         return text.Length <= 60 ? text : text[..60] + "...";

@@ -48,7 +48,12 @@ public sealed class RecordCodec
     /// <summary>One line for each field, for the golden file.</summary>
     public IEnumerable<string> Describe() => _fields.Select(field =>
     {
-        var how = field.IsList ? " repeated" : field.IsOptional ? " optional" : "";
+        var how = field switch
+        {
+            { IsList: true } => " repeated",
+            { IsOptional: true } => " optional",
+            _ => "",
+        };
         return $"{Type.Name}.{field.Property.Name} = {field.Number} {field.Codec.Name}{how}";
     });
 

@@ -19,21 +19,29 @@ public sealed class HubProxy(ProxyPlan plan) : IWebProxy, ICredentials
 
     public ICredentials? Credentials { get => this; set => throw new NotSupportedException(); }
 
-    public Uri? GetProxy(Uri destination) => plan.IsNone ? null
-        : plan.Address is { } own ? own
-        // .NET does not know this usual form.
-        : (Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY")) == "*"
-            || HttpClient.DefaultProxy.IsBypassed(destination) ? null
-        : HttpClient.DefaultProxy.GetProxy(destination);
+    public Uri? GetProxy(Uri destination)
+    {
+        if (plan.IsNone)
+            return null;
+        if (plan.Address is { } own)
+            return own;
+        // .NET does not know the usual form *.
+        var bypassed = Environment.GetEnvironmentVariable("no_proxy") ?? Environment.GetEnvironmentVariable("NO_PROXY");
+        if (bypassed == "*" || HttpClient.DefaultProxy.IsBypassed(destination))
+            return null;
+        return HttpClient.DefaultProxy.GetProxy(destination);
+    }
 
     public bool IsBypassed(Uri host) => GetProxy(host) is null;
 
     public NetworkCredential? GetCredential(Uri uri, string authType)
     {
         var isBasic = authType.Equals("Basic", StringComparison.OrdinalIgnoreCase);
-        var login = _isBasicOnly && !isBasic ? null
-            : _login is not null || plan.Address is not null ? _login
-            : HttpClient.DefaultProxy.Credentials?.GetCredential(uri, authType);
+        if (_isBasicOnly && !isBasic)
+            return null;
+        var login = _login;
+        if (plan.Address is null)
+            login ??= HttpClient.DefaultProxy.Credentials?.GetCredential(uri, authType);
         _hasTriedAnother |= login is not null && !isBasic;
         return login;
     }

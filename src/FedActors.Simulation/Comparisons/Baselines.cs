@@ -73,9 +73,12 @@ public sealed record Baselines(
                 : ComparedMetrics.Of(data.Test.Pair(MeanOf([.. alone.Select(one => one.Answers)])), threshold))
         {
             PooledFailed = pooled.Failed,
-            EnsembleFailed = without.Length == 0 ? ""
-                : without.Length == 1 ? $"{without[0]} has no model of its own."
-                : $"{without.Length:#,0} hospitals have no model of their own.",
+            EnsembleFailed = without.Length switch
+            {
+                0 => "",
+                1 => $"{without[0]} has no model of its own.",
+                _ => $"{without.Length:#,0} hospitals have no model of their own.",
+            },
         };
     }
 
