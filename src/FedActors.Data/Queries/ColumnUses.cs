@@ -275,17 +275,17 @@ internal sealed class ColumnUses
         if ($"{part["columns"]}" == "true" || $"{part["type"]}" == "POSITIONAL_REFERENCE")
             return [Any];
         return $"{part["function_name"] ?? part["type"]}" switch
-            {
-                "OPERATOR_COALESCE" or "row" or "list_value" => part.Items("children").SelectMany(ColumnsIn),
-                "CASE_EXPR" => part.Items("case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
-                    .SelectMany(ColumnsIn),
-                "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max"
-                    or "min_by" or "max_by" or "first_value" or "last_value" or "lag" or "lead" or "list" or "unnest" =>
-                    ColumnsIn(part.Items("children").FirstOrDefault()),
-                "SUBQUERY" when $"{part["subquery_type"]}" == "SCALAR" =>
-                    part["subquery"]!["node"].Selected().SelectMany(ColumnsIn),
-                _ => [],
-            };
+        {
+            "OPERATOR_COALESCE" or "row" or "list_value" => part.Items("children").SelectMany(ColumnsIn),
+            "CASE_EXPR" => part.Items("case_checks").Select(check => check!["then_expr"]).Append(part["else_expr"])
+                .SelectMany(ColumnsIn),
+            "nullif" or "any_value" or "first" or "last" or "min" or "max" or "mode" or "arg_min" or "arg_max"
+                or "min_by" or "max_by" or "first_value" or "last_value" or "lag" or "lead" or "list" or "unnest" =>
+                ColumnsIn(part.Items("children").FirstOrDefault()),
+            "SUBQUERY" when $"{part["subquery_type"]}" == "SCALAR" =>
+                part["subquery"]!["node"].Selected().SelectMany(ColumnsIn),
+            _ => [],
+        };
     }
 
     // Whether an item is a * that neither excludes nor replaces the column.
