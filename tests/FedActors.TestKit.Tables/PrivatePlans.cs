@@ -11,8 +11,9 @@ public static class PrivatePlans
         int steps = 1, long patients = 100, double l2 = 1, double learningRate = 0.5, int weightCap = 4096,
         int survivors = 4, int rounds = 10, double? epsilon = null)
     {
+        var hasMultiplier = mode != PrivacyMode.Off && epsilon is null;
         var privacy = new PrivacyPlan(
-            mode, epsilon, epsilon is null ? noise : null, Delta: 1e-5, clip, rate, Spare: 0,
+            mode, epsilon, hasMultiplier ? noise : null, Delta: 1e-5, clip, rate, Spare: 0,
             MinimumSurvivors: survivors, AssumedColluders: 1);
         var job = Plans.Small(rounds, features, patients, weightCap: weightCap, name: "private").With(privacy)
             .WithTraining(_ => new TrainingPlan(Algorithm.FedAvg, rounds, steps, learningRate, BatchSize: null, l2));

@@ -15,7 +15,8 @@ public sealed class TrainingCodeTests
         [Values(PrivacyMode.Off, PrivacyMode.PatientDistributed, PrivacyMode.Hospital)] PrivacyMode mode,
         [Values(32, 64)] int ringBits)
     {
-        var job = Of(new PrivacyPlan(mode, Epsilon: 2)).WithSums(sums => sums with { RingBits = ringBits });
+        var privacy = new PrivacyPlan(mode, Epsilon: mode == PrivacyMode.Off ? null : 2);
+        var job = Of(privacy).WithSums(sums => sums with { RingBits = ringBits });
         var round = PlanRound(job, hospitals: 7);
 
         var spec = PlanSession(round);

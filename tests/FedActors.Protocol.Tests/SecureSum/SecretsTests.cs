@@ -26,7 +26,7 @@ public class SecretsTests
         Assert.That(type.GetInterfaces(), Is.EqualTo(new[] { typeof(IDisposable) }));
         Assert.That(type.GetMethod("<Clone>$"), Is.Null, "not a record: those print and compare their content");
         Assert.That(type.GetFields(Public), Is.Empty);
-        Assert.That(type.GetProperties(Public).Select(property => property.PropertyType),
+        Assert.That(type.GetProperties(Public).Select(property => property.PropertyType).Distinct(),
             Is.SubsetOf(new[] { typeof(int), typeof(P256Point), typeof(SitePublicKey), typeof(MaskingPhase),
                 typeof(MaskingLedger), typeof(RoundSpec), typeof(Span<byte>) }),
             "no serializer or log can take a span");
