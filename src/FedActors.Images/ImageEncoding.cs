@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Images.Reading;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using Microsoft.ML.OnnxRuntime;
 

@@ -1,5 +1,3 @@
-using FedActors.Protocol.Faults;
-
 namespace FedActors.Images.Reading;
 
 /// <summary>What a reader found in an image file.</summary>
