@@ -48,11 +48,11 @@ public sealed class ResultCommandsTests
         Assert.That(_notes,
             Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
         Assert.That(output, Does.Contain($"asked by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
-            .And.Contain("berlin: computed this result").And.Contain("milan: computed this result")
+            .And.Contain("berlin, milan: computed this result")
             .And.Contain("Not signed  paris")
             .And.Contain("Not covered mine.csv").And.Contain("Nobody can check a hospital's own data"));
         Assert.That($"{document["computed"]!.ToJsonString()} {document["missing"]!.ToJsonString()}",
-            Is.EqualTo("""["berlin"] ["paris"]"""));
+            Is.EqualTo("""["berlin","milan"] ["paris"]"""));
     }
 
     [TestCase("result.json")]
@@ -63,7 +63,7 @@ public sealed class ResultCommandsTests
     [TestCase("report.html")]
     public void A_changed_byte_in_any_file_is_found(string name)
     {
-        Export(_office, ResultVerdict.Computed);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
         var path = Path.Combine(_folder, name);
         var sound = File.ReadAllBytes(path);
 
@@ -79,7 +79,7 @@ public sealed class ResultCommandsTests
     [Test]
     public void A_result_without_its_model_or_its_signatures_fails([Values] bool losesModel)
     {
-        Export(_office, ResultVerdict.Computed);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
 
         File.Delete(Path.Combine(_folder, losesModel ? "model.safetensors" : "signatures.json"));
 
@@ -89,7 +89,7 @@ public sealed class ResultCommandsTests
     [Test]
     public void A_changed_purpose_and_another_fingerprint_fail()
     {
-        Export(_office, ResultVerdict.Computed);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
         AssertFails(Fedactors.RunHere("result", "verify", _folder, "--fingerprint", $"{Digest.Of([])}"), "FA-7013");
         var path = Path.Combine(_folder, "signatures.json");
 
@@ -123,7 +123,7 @@ public sealed class ResultCommandsTests
     {
         using var office = new Office("berlin", "milan", "paris");
         office.Revoke(LocalFederation.Researcher);
-        Export(office, ResultVerdict.Computed);
+        Export(office, ResultVerdict.Computed, ResultVerdict.Computed);
 
         office.Revoke("berlin");
 

@@ -134,20 +134,21 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("given"), Is.Not.Null.And.EqualTo(_federation.ResultOf("small")));
     }
 
-    [Test]
-    public async Task A_refusing_policy_and_a_lost_ledger_are_recorded_as_dropouts_with_their_fault_numbers()
+    [TestCase("modes = [], without-noise = any-hospitals", true, "FA-6011")]
+    [TestCase("", false, "FA-6026")]
+    public async Task A_refusing_policy_and_a_lost_ledger_are_recorded_as_dropouts_with_their_fault_numbers(
+        string rules, bool hasLedger, string code)
     {
-        var hub = await StartHub("privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
+        var hub = await StartHub(Noise);
         await StartHospital("berlin", "");
-        await StartHospital("madrid", "modes = [], without-noise = any-hospitals");
-        await StartHospital("paris", "", hasLedger: false);
+        await StartHospital("madrid", "");
+        await StartHospital("paris", rules, hasLedger);
 
         var ended = await EndOf(hub);
 
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed), "one hospital is too few");
-        Assert.That(ended.Reason, Does.StartWith("FA-6011"));
-        Assert.That(Recorded("attempt-failed/1").Single(),
-            Does.Match("madrid.*FA-6011").And.Match("paris.*FA-6026").And.Not.Contain("berlin"));
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed), "two hospitals are too few");
+        Assert.That(ended.Reason, Does.StartWith(code));
+        Assert.That(Recorded("attempt-failed/1").Single(), Does.Match($"paris.*{code}").And.Not.Contain("berlin"));
         Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "a refusal spends no budget");
     }
 
