@@ -1,4 +1,3 @@
-using FedActors.Client.Sealed;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;

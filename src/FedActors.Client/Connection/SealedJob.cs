@@ -1,10 +1,10 @@
-using FedActors.Client.Connection;
+using FedActors.Client.Sealed;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 
-namespace FedActors.Client.Sealed;
+namespace FedActors.Client.Connection;
 
 /// <summary>All that a researcher has decrypted of one job so far. It asks the hub only for what is new. Its owner
 /// makes one call at a time.</summary>

@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
-using FedActors.Client.Connection;
+using FedActors.Client.Sealed;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 
-namespace FedActors.Client.Sealed;
+namespace FedActors.Client.Connection;
 
 /// <summary>Adds to the hub's replies what only a job's researchers can read: losses, tests, models, warnings, and the
 /// reasons that follow from sums. Thread-safe.</summary>
