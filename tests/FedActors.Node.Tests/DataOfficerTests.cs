@@ -171,8 +171,7 @@ public sealed class DataOfficerTests : IDisposable
         int patients, bool isFew)
     {
         var first = Officer.Approve("trial").Study;
-        var job =
-            MadeUpStudy.Wrap(Compile("trial", "job", ""), first.Signed.Hash, "rita") with { Signature = Unchecked };
+        var job = new SignedJob(first.Signed.Hash, Compile("trial", "job", ""), "rita", Unchecked);
         Add(new StudyEvent.JobReceived(Now, "trial.job", job));
         Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot, default, IsAllowance: false));
         Officer.Refuse("trial", "It is over.");

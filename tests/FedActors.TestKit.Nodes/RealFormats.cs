@@ -1,6 +1,7 @@
 using FedActors.Hospital.Agent;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 
@@ -14,7 +15,7 @@ public static class RealFormats
 
     public static (string Manifest, byte[] Bytes) WriteEvent(object @event)
     {
-        JournalSerializer journal = @event is LedgersWitnessed ? AtHospital : AtHub;
+        JournalSerializer journal = @event is MaskingEvent ? AtHospital : AtHub;
         return (journal.Manifest(@event), journal.ToBinary(@event));
     }
 
@@ -29,4 +30,6 @@ public static class RealFormats
 
     public static IWireMessage ReadMessage((string Manifest, byte[] Bytes) sent) =>
         WireSerializer.Read(sent.Manifest, sent.Bytes);
+
+    public static ISpool CreateSpool() => new MemorySpool();
 }

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 

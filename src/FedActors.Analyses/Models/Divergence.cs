@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Models;

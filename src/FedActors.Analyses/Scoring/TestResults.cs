@@ -1,7 +1,7 @@
 using System.Text.Json;
 using FedActors.Analyses.Models;
 using FedActors.Core.Results;
-using FedActors.Core.Steps;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Scoring;
 

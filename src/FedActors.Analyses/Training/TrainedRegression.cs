@@ -9,6 +9,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Training;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 

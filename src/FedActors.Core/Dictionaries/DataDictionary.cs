@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;

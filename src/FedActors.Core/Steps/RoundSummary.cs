@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
@@ -57,7 +58,7 @@ public sealed record SumStep : Step
         if (sum.Failed > 0)
             throw new FaultException(new Fault(JobFaults.JobFailed,
                 $"{sum.Failed} of {sum.Parties} hospitals could not answer the step '{Name}'.", "",
-                "The logs of these hospitals say why. Correct the cause, then submit the job under another name."));
+                "The logs of these hospitals say why. Correct the cause, then submit the job again."));
         if (Noise is null)
             return [.. sum.Counts.Select(count => (double)count)];
 

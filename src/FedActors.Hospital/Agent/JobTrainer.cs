@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -22,52 +23,48 @@ namespace FedActors.Hospital.Agent;
 /// <param name="log">Writes a line to the hospital's own log.</param>
 public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
 {
-    /// <summary>Machine → trainer. Answered by a <see cref="Result"/>.</summary>
+    /// <summary>Machine → trainer. Answered by a <see cref="Result"/>. An offer that only asks gets all
+    /// checks, but no update and no charge.</summary>
     /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
-    public sealed record Train(Offer Offer, RoundTask Round, Permit Permit, CancellationToken Stop)
+    public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop)
     {
-        /// <summary>If true, the task gets all checks, but no update and no charge.</summary>
-        public bool AsksOnly { get; init; }
-
-        /// <summary>Whether the hospital has kept its vector from an earlier attempt. It is only recorded again.
-        /// </summary>
-        public bool HasVector { get; init; }
+        /// <inheritdoc cref="Request.Permit"/>
+        public Permit? Permit { get; init; }
     }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
     public sealed record Close;
 
     /// <summary>Trainer → machine. How training for a round ended.</summary>
-    public abstract record Result(Train Task);
+    public abstract record Result(RoundProtocol.RoundOffered Offer);
 
     /// <summary>
     /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the only answer. So
     /// a problem with their values shows only in the masked sum.
     /// </summary>
-    /// <param name="Update">Null if the task <see cref="Train.HasVector"/>.</param>
-    public sealed record Trained(Train Task, byte[]? Update) : Result(Task);
+    public sealed record Trained(RoundProtocol.RoundOffered Offer, byte[] Update) : Result(Offer);
 
     /// <summary>Data, program and ledger allow the round that the offer asks about.</summary>
-    public sealed record Ready(Train Task) : Result(Task);
+    public sealed record Ready(RoundProtocol.RoundOffered Offer) : Result(Offer);
 
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
-    public sealed record Refused(Train Task, PrivacyRefusal Reason) : Result(Task);
+    public sealed record Refused(RoundProtocol.RoundOffered Offer, PrivacyRefusal Reason) : Result(Offer);
 
     /// <summary>The job has lost its approval while it waited. Nothing was computed.</summary>
-    public sealed record Unapproved(Train Task, StudyProtocol.Answer Answer) : Result(Task);
+    public sealed record Unapproved(RoundProtocol.RoundOffered Offer, StudyProtocol.Answer Answer) : Result(Offer);
 
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
-    public sealed record Unfit(Train Task, Fault Fault) : Result(Task);
+    public sealed record Unfit(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
 
     /// <summary>The release record takes no entry. No update may leave.</summary>
-    public sealed record NotRecorded(Train Task, Fault Fault) : Result(Task);
+    public sealed record NotRecorded(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
 
     /// <summary>The round ended before the training finished.</summary>
-    public sealed record Cancelled(Train Task) : Result(Task);
+    public sealed record Cancelled(RoundProtocol.RoundOffered Offer) : Result(Offer);
 
     /// <summary>An unexpected exception before any patient was read.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
-    public sealed record Failed(Train Task, string Reason) : Result(Task);
+    public sealed record Failed(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
 
     private readonly HashSet<string> _notes = [];                               // logged for the open job
     private OpenJob? _job;
@@ -82,34 +79,32 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     public async ValueTask<Result> RunAsync(Train task)
     {
         if (task.Stop.IsCancellationRequested)
-            return new Cancelled(task);
+            return new Cancelled(task.Offer);
         var readiness = await PrepareAsync(task);
         if (readiness.Fault is { } fault)
         {
             await CloseAsync();
-            return new Unfit(task, fault);
+            return new Unfit(task.Offer, fault);
         }
         // A round that cannot be recorded must cost no privacy budget.
         if (TryRecord(releases => releases.Check()) is { } unusable)
-            return new NotRecorded(task, unusable);
+            return new NotRecorded(task.Offer, unusable);
         RoundPrivacy? privacy = null;
         if (task.Round.Step.Noise is not null)
         {
             var rules = ReadPrivacy();
             privacy = rules?.ForRound(site.Security.Key.Public);
             if (privacy is null)
-                return new Refused(task, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
-            if (!rules!.AllowsRepeats)
+                return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
+            if (task.Permit is not null && !rules!.AllowsRepeats)
                 privacy = privacy with { JobDelta = task.Round.Run.Job.Privacy.Delta };
         }
-        if (task.AsksOnly)
+        if (task.Offer.AsksOnly)
             return CheckLedger(task, privacy);
         if (BeginJob(task) is { } objection)
-            return new Unapproved(task, objection);
+            return new Unapproved(task.Offer, objection);
         if (privacy is not null && Charge(task, privacy) is { } refusal)
-            return new Refused(task, refusal);
-        if (task.HasVector)
-            return Release(task, update: null);
+            return new Refused(task.Offer, refusal);
         return await AnswerAsync(task, readiness, privacy?.Noise);
     }
 
@@ -130,7 +125,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         if (site.Studies is not { } studies)
             return null;
         // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
-        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Round.Run.Hash)
+        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Offer.Job.Hash)
             return null;
         StudyProtocol.Answer? answer = null;
         try
@@ -138,11 +133,11 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             studies.Book.Write(book =>
             {
                 var judge = new StudyJudge(studies.Reader, book, site.GatherFacts());
-                answer = judge.Judge(task.Offer.Id.Job, task.Round.Run.Hash);
+                answer = judge.Judge(task.Offer);
                 if (answer.Verdict != Verdict.Approved || book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
-                return judge.Begin(job, task.Round.Run.Hash) with { Snapshot = task.Permit.Snapshot };
+                return judge.Begin(job, task.Offer.Job.Hash) with { Snapshot = task.Permit!.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }
@@ -153,10 +148,11 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    private static Result CheckLedger(Train task, RoundPrivacy? privacy)
+    private Result CheckLedger(Train task, RoundPrivacy? privacy)
     {
-        var refusal = privacy?.Try(task.Round.Price(task.Offer.Id));
-        return refusal is null ? new Ready(task) : new Refused(task, refusal);
+        var refusal = privacy?.Compare(task.Offer, site.Hospital)
+            ?? privacy?.Try(task.Round.Price(task.Offer.Id));
+        return refusal is null ? new Ready(task.Offer) : new Refused(task.Offer, refusal);
     }
 
     // A refusal is not remembered: the hospital may have corrected its data before the next attempt.
@@ -164,13 +160,13 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
-            var snapshot = task.Permit.Snapshot;
-            if (_job?.Hash != task.Round.Run.Hash || _job.Snapshot != snapshot)
+            var snapshot = task.Permit?.Snapshot ?? default;
+            if (_job?.Hash != task.Offer.Job.Hash || _job.Snapshot != snapshot)
             {
                 await CloseAsync();
                 _notes.Clear();
                 var data = await site.Data.OpenAsync(task.Round.Run, snapshot, default);
-                _job = new OpenJob(task.Round.Run.Hash, snapshot, data);
+                _job = new OpenJob(task.Offer.Job.Hash, snapshot, data);
             }
 
             var readiness = await PrepareStepAsync(_job, task.Round.Step);
@@ -199,6 +195,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // Each new attempt at a round is charged again.
     private PrivacyRefusal? Charge(Train task, RoundPrivacy privacy)
     {
+        if (privacy.Compare(task.Offer, site.Hospital) is { } disputed)
+            return disputed;
+
         var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
         if (decision is LedgerDecision.Refused refused)
             return refused.Reason;
@@ -217,7 +216,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             Progress = Watch(id),
         };
 
-        LargeGarbage.Collect(task.Round.State.Weights.Bytes);                   // the last round's model and sum
+        UpdateBuffers.Settle(task.Round.State.Weights.Bytes);                   // the last round's model and sum
         var update = UpdateBuffers.Rent(code.Bytes);
         try
         {
@@ -230,24 +229,28 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         catch (OperationCanceledException)
         {
             UpdateBuffers.Return(update);
-            return new Cancelled(task);
+            return new Cancelled(task.Offer);
         }
         return Release(task, update);
     }
 
     // Every update passes here before it leaves the hospital. So the release record misses none.
-    private Result Release(Train task, byte[]? update)
+    private Result Release(Train task, byte[] update)
     {
-        var bytes = task.Round.Code.Bytes;
-        if (TryRecord(
-            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, bytes))) is { } fault)
+        var fault = TryRecord(
+            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, update.Length)));
+        if (fault is not null)
         {
-            UpdateBuffers.Return(update ?? []);
-            return new NotRecorded(task, fault);
+            UpdateBuffers.Return(update);
+            return new NotRecorded(task.Offer, fault);
         }
+        UpdateBuffers.Settle(update.Length);
+        if (site.Unmasked is not { } sums)
+            return new Trained(task.Offer, update);
 
-        LargeGarbage.Collect(bytes);
-        return new Trained(task, update);
+        sums.Add(task.Offer.Id, site.Hospital, task.Round.Code.RingBits, update);
+        UpdateBuffers.Return(update);
+        return new Trained(task.Offer, Update: []);
     }
 
     private Fault? TryRecord(Action<IReleaseRecord> use)
@@ -289,7 +292,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             + "job.secure-aggregation.range. The job has noise, so the hub does not get this warning",
         TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
 
-    private void LogCharge(Offer offer, PrivacyLedger ledger)
+    private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
     {
         var limit = ReadPrivacy()!.Policy.Lifetime;
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);

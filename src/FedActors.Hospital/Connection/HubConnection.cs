@@ -1,5 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
+using FedActors.Core.Faults;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -100,10 +102,9 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private DateTimeOffset _marked;
 
     /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
-    public HubConnection(Settings settings, IActorRef agent, string downloads)
+    public HubConnection(Settings settings, IActorRef agent, ModelCaches models, string downloads)
     {
-        _settings = settings;
-        _inboxProps = Akka.Actor.Props.Create<HubInbox>(settings, agent, downloads);
+        (_settings, _inboxProps) = (settings, Akka.Actor.Props.Create<HubInbox>(settings, agent, models, downloads));
         _inbox = Context.ActorOf(_inboxProps);
         Receive<Answered>(FetchMembersFirst);
         Receive<Fetched>(OnFetched);
@@ -118,8 +119,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Settings settings, IActorRef agent, string downloads) =>
-        Akka.Actor.Props.Create<HubConnection>(settings, agent, downloads);
+    public static Props Props(Settings settings, IActorRef agent, ModelCaches models, string downloads) =>
+        Akka.Actor.Props.Create<HubConnection>(settings, agent, models, downloads);
 
     protected override void PreStart() => Connect();
 

@@ -135,26 +135,10 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
             InputFaults.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
     };
 
-    private ReleaseFile Releases => field ??= new(Started.Data, clock);
-
     private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
 
     private IResult ShowInbox(Visit visit) => visit.Show<InboxPage>(
-        "Inbox",
-        new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings, HasRejection));
-
-    // The page of releases explains a record that cannot be read.
-    private bool HasRejection(string job)
-    {
-        try
-        {
-            return Releases.FindLast(job).HasRejected;
-        }
-        catch (FaultException)
-        {
-            return false;
-        }
-    }
+        "Inbox", new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings));
 
     private IResult ShowStudy(Visit visit, string study) =>
         visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds, HasFindings));
@@ -182,7 +166,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private ReleaseListing ReadReleases(string? study, bool keepsEntries)
     {
         var listing = new ReleaseListing(study, job: null) { KeepsEntries = keepsEntries };
-        listing.Read(Releases);
+        listing.Read(new ReleaseFile(Started.Data, clock));
         return listing;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Faults;
 using FedActors.Data;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;

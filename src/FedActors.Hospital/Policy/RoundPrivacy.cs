@@ -1,8 +1,7 @@
-using System.Collections.Immutable;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
@@ -19,15 +18,14 @@ public sealed record RoundPrivacy(
 
     /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
     /// charge stops.</summary>
-    public PrivacyRefusal? Compare(ImmutableArray<SignedLedgerHead> heads, HospitalId hospital)
+    public PrivacyRefusal? Compare(RoundProtocol.RoundOffered offer, HospitalId hospital)
     {
-        foreach (var head in heads.Where(head => head.Hospital == hospital))
+        foreach (var head in offer.Ledgers.Where(head => head.Hospital == hospital))
         {
             if (Ledger.Witness(head, OwnKey, Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
                 return disputed.Reason;
         }
-        // Otherwise the witnesses would leave the job, and the hospital with the old ledger would stay.
-        return Ledger.Refusal;
+        return null;
     }
 
     /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>

@@ -1,3 +1,4 @@
+using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Studies;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;

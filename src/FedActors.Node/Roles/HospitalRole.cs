@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
 using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Queries;
@@ -18,6 +19,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
@@ -112,7 +114,9 @@ internal sealed class HospitalRole : IRole
             _policy = new PolicyWatch(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
         if (Book.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             _log.Error("{Fault}", unreconciled);
-        var connection = Connect(system, StartAgent(system));
+        var models = new ModelCaches();
+        var agent = StartAgent(system, models);
+        var connection = Connect(system, agent, models);
         system.ActorOf(MembersWatch.Props(_identity, connection), "members");
         return Task.CompletedTask;
     }
@@ -125,10 +129,12 @@ internal sealed class HospitalRole : IRole
         Privacy?.Ledger?.Dispose();
     }
 
-    private IActorRef StartAgent(ActorSystem system)
+    private IActorRef StartAgent(ActorSystem system, ModelCaches models)
     {
-        var withoutNoise = _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise;
-        var security = new SiteSecurity(_identity.SiteKey, _identity.Roster, SecureRandomSource.Instance, withoutNoise)
+        var masking = new MaskingPolicy(WithoutNoise: _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise);
+        var spool = new FileSpool(Path.Combine(_plan.Data, "spool"), isFlushed: true);
+        var security = new SiteSecurity(
+            _identity.SiteKey, _identity.Roster, masking, SecureRandomSource.Instance, spool)
         {
             Newest = () => _identity.Roster,
         };
@@ -142,7 +148,6 @@ internal sealed class HospitalRole : IRole
             },
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
-            Store = new JobFolder(Path.Combine(_plan.Data, JobFolder.Name)),
             Updates = _hospital.Limits,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
             Releases = OpenReleases(),
@@ -150,12 +155,12 @@ internal sealed class HospitalRole : IRole
         };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
-            HospitalAgent.Props(site), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
+            HospitalAgent.Props(site, models), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
             maxNrOfRetries: -1);
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
     }
 
-    private IActorRef Connect(ActorSystem system, IActorRef agent)
+    private IActorRef Connect(ActorSystem system, IActorRef agent, ModelCaches models)
     {
         var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
         _hub = new HubClient(_identity, addresses, _hospital.Proxy, _clock);
@@ -170,8 +175,8 @@ internal sealed class HospitalRole : IRole
             FetchMembers = stop => FetchMembersAsync(addresses, stop),
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
-        var downloads = Path.Combine(_plan.Data, "downloads");
-        return system.ActorOf(HubConnection.Props(settings, agent, downloads), "connection");
+        var downloads = Path.Combine(_plan.Data, "models");
+        return system.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
     }
 
     private void KeepResult(string job, ImmutableArray<byte> result)

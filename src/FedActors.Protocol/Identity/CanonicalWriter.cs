@@ -67,8 +67,6 @@ public sealed class CanonicalWriter : IDisposable
         return this;
     }
 
-    public CanonicalWriter Flag(bool value) => Int32(value ? 1 : 0);
-
     public CanonicalWriter Int64(long value)
     {
         BinaryPrimitives.WriteInt64BigEndian(Field(8), value);

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
@@ -11,6 +10,9 @@ public enum ResultVerdict
 
     /// <summary>The hospital computed the same result and the same model from the job's secure sums.</summary>
     Computed = 2,
+
+    /// <summary>The hospital took part in secure sums, but it did not see the last one.</summary>
+    MissedLastSum = 4,
 
     /// <summary>The hospital computed another result or another model.</summary>
     Differs = 5,
@@ -30,25 +32,17 @@ public sealed record ResultAnswer(
     public static string Describe(ResultVerdict verdict) => verdict switch
     {
         ResultVerdict.Computed => "computed this result",
-        ResultVerdict.Differs => "computed another result",
+        ResultVerdict.MissedLastSum => "took part, and could not check the result, because it missed the last sum",
+        ResultVerdict.Differs => "computed another result than the hub",
         _ => "has not signed",
     };
 
-    /// <summary>Reads <see cref="ToBytes"/>; null if the bytes are not an answer.</summary>
-    public static ResultAnswer? Parse(ReadOnlySpan<byte> bytes) => SignatureFile.TryParse<ResultAnswer>(bytes);
-
-    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, SignatureFile.Json);
-
-    public ResultAnswer Sign(ResultClaim claim, SiteKey key) =>
-        this with { Signature = key.Sign(Hash(claim.ComputeHash())) };
+    public ResultAnswer Sign(ResultClaim claim, SiteKey key) => this with { Signature = key.Sign(Hash(claim)) };
 
     /// <summary>Whether this hospital of the roster and of the study has signed exactly this answer.</summary>
-    public bool IsGenuine(ResultClaim claim, Roster roster) => IsGenuine(claim.Study, claim.ComputeHash(), roster);
+    public bool IsGenuine(ResultClaim claim, Roster roster) => claim.Study.Plan.Hospitals.Contains(Hospital)
+        && roster.KeyOf(Hospital) is { } key && key.Verifies(Hash(claim), Signature);
 
-    /// <inheritdoc cref="IsGenuine(ResultClaim, Roster)"/>
-    public bool IsGenuine(SignedStudy study, Digest claim, Roster roster) =>
-        study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verifies(Hash(claim), Signature) == true;
-
-    private Digest Hash(Digest claim) => new CanonicalWriter("FA/result-answer/v1")
-        .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
+    private Digest Hash(ResultClaim claim) => new CanonicalWriter("FA/result-answer/v1")
+        .Digest(claim.ComputeHash()).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 
@@ -42,9 +41,6 @@ public record JobStatus : HubReply
     public required double? SecondsPerRound { get; init; }
 
     public required string? PlanHash { get; init; }
-
-    /// <inheritdoc cref="SignedJob.NeedsAll"/>
-    public bool NeedsAll { get; init; }
 
     [JsonIgnore]
     public string Study => Name.Split('.')[0];

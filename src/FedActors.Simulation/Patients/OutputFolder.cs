@@ -1,7 +1,6 @@
 using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Data.Faults;
-using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
@@ -13,7 +12,7 @@ namespace FedActors.Simulation.Patients;
 /// journal.</summary>
 public sealed class OutputFolder : IDisposable
 {
-    private static readonly string[] WorkFolders = [JobFolder.Name, "trainers"];
+    private static readonly string[] WorkFolders = ["spool", "trainers"];
 
     private readonly FileStream _lock;
 

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Training;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Faults;

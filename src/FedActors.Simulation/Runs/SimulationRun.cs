@@ -11,6 +11,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;

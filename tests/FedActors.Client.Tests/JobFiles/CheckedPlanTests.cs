@@ -3,6 +3,8 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -91,6 +93,8 @@ public sealed class CheckedPlanTests
         }
         var training = AnalysisRun.Open(run.Compiled, Plans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));
-        Assert.That(first.Overflows(), Is.False);
+        var spec = first.Shape.PlanSession(
+            run.Compiled, new RoundId("x", 1, 1), first.State.Hash, Digest.Of([]), first.Cohort, Digest.Of([2]));
+        Assert.That(spec.Fault()?.Sentence, Is.Null);
     }
 }

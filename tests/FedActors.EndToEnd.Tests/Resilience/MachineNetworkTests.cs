@@ -49,8 +49,10 @@ public sealed class MachineNetworkTests
             network.Plug(Array.IndexOf(federation.Hubs, lost));
         }
 
+        await federation.WhoSaysAsync(
+            $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", others);
         await federation.WhoSaysAsync(ProcessFederation.IsUp, lost);
-        await federation.EndsAsUndisturbedAsync(Rounds, others);
+        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
         Assert.That(server.Scalar("hub", "SELECT epoch FROM leader"),
             isLeader ? Is.GreaterThan(epoch) : Is.EqualTo(epoch));
     }

@@ -56,7 +56,9 @@ public sealed class SiteChangeTests
             federation.Study.ApproveAgain(office.PathOf(hospital, "node.conf"));
         }
 
-        await federation.EndsAsUndisturbedAsync(Rounds, "hub");
+        await federation.WhoSaysAsync(
+            $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
+        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
     }
 
     // Two suspended hospitals stall the job: the others are too few for a secure sum of four or five.

@@ -1,6 +1,5 @@
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
@@ -65,12 +64,11 @@ public sealed class PersonQuotaTests
         Assert.That(Ada.Check(Study), Is.Null);
     }
 
-    private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0)
-    {
-        var terms = new JobTerms("", new CohortRules()) { Weights = Digest.Of([]) };
-        var signed = MadeUpStudy.Wrap(new CompiledJob(terms, new string('#', characters)));
-        return new(Now, job, signed with { Outline = signed.Outline with { ModelBytes = bytes } });
-    }
+    private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0) =>
+        new(Now, job, new SignedJob(default, Pad(characters), "ada", default)) { UploadBytes = bytes };
+
+    private static CompiledJob Pad(int characters) =>
+        new(new JobTerms("", new CohortRules()), new string('#', characters));
 
     private void Apply(SchedulerEvent @event) => _state = _state.Apply(@event);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
@@ -17,8 +18,6 @@ internal sealed class HubDatabase(Invariants invariants)
 
     public int Epoch { get; set; }
 
-    public int CountBlobs() => _blobs.Count;
-
     public Journal Open(string id)
     {
         _journals.TryAdd(id, new Journal(invariants));
@@ -29,10 +28,9 @@ internal sealed class HubDatabase(Invariants invariants)
 
     public void Put(BlobProtocol.Put put)
     {
-        Prune(put.Owner with { Needed = put.Owner.Needed.Add(put.Name) });
-        _owned.Add((put.Owner.Journal, put.Name));
-        _blobs[put.Name] = [.. put.Bytes.Span];
-        invariants.HubView.Note(put.Bytes.Span);
+        Prune(put.Models! with { Needed = put.Models.Needed.Add(put.Name) });
+        _owned.Add((put.Models.Journal, put.Name));
+        _blobs[put.Name] = [.. put.Bytes.AsSpan()];
     }
 
     public void Prune(BlobProtocol.OwnedBlobs kept)
@@ -44,7 +42,7 @@ internal sealed class HubDatabase(Invariants invariants)
         }
     }
 
-    private void Remove(string owner, Digest name)
+    public void Remove(string owner, Digest name)
     {
         _owned.Remove((owner, name));
         if (_owned.All(one => one.Name != name))
@@ -62,12 +60,14 @@ internal sealed class HubNode : Node, IHospitalView
     {
         Epoch = ++world.Database.Epoch;
         Blobs = new BlobStore(this);
-        _context = new HubContext(this, world.Identity);
+        _context = new HubContext(this, Models, world.Identity, Scenario.Analyse);
     }
 
     public int Epoch { get; }
 
     public Mailbox Blobs { get; }
+
+    public ModelCaches Models { get; } = new();
 
     public override bool MayWrite => Epoch == World.Database.Epoch;
 
@@ -111,16 +111,16 @@ internal sealed class HubNode : Node, IHospitalView
                 StartChild(actor, start, () => new CoordinatorMachine(_context, journal), journal);
                 break;
             case CoordinatorMachine.StartSupervisor start:
-                var attempt = start.Offer.IsGuarded ? SupervisorMachine.NameJournal(start.Offer) : null;
-                StartChild(actor, start, () => new SupervisorMachine(_context), attempt);
+                var attempt = SupervisorMachine.NameJournal(start.Id);
+                StartChild(actor, start, () => new SupervisorMachine(start.Id, start.Rules, _context), attempt);
                 break;
             case StartAggregator start:
-                StartChild(actor, start, () => new AggregatorMachine(), journal: null);
+                StartChild(actor, start, () => new SecureSumMachine(_context), journal: null).Post(start.Task, actor);
                 break;
             case SchedulerMachine.SetSuspended suspended:
                 Suspended = suspended.Hospitals;
                 break;
-            case not (SchedulerMachine.CountAttempt or AllowFiles):
+            case not SchedulerMachine.CountAttempt:
                 throw new InvalidOperationException($"The simulated hub cannot carry out {effect}.");
         }
     }
@@ -136,12 +136,13 @@ internal sealed class HubNode : Node, IHospitalView
             World.StartLeader();
     });
 
-    private void StartChild(
+    private SimulatedActor StartChild(
         SimulatedActor parent, Effect.StartChild start, Func<StateMachine> create, string? journal)
     {
         var name = parent.Parent is null ? start.Child.Name : $"{parent.Name}/{start.Child.Name}";
         var child = new SimulatedActor(this, name, parent, create, journal is null ? null : World.Database.Open(journal));
         parent.Adopt(start.Child, child);
+        return child;
     }
 
     private sealed class BlobStore(HubNode hub) : Mailbox(hub, "blobs", parent: null)
@@ -172,6 +173,9 @@ internal sealed class HubNode : Node, IHospitalView
                 case BlobProtocol.Prune prune when hub.MayWrite:
                     foreach (var owner in prune.Owners)
                         Database.Prune(owner);
+                    return null;
+                case BlobProtocol.Remove remove when hub.MayWrite:
+                    Database.Remove(remove.Journal, remove.Name);
                     return null;
                 default:
                     return null;

@@ -1,5 +1,6 @@
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Scoring;
+using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 

@@ -1,0 +1,77 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Protocol.Messages;
+
+/// <summary>The record of a committed round: the hospitals in the sum, the dropouts with their reasons, and the
+/// results.</summary>
+/// <param name="Model">SHA-256 of the job's weights after the round.</param>
+public sealed record RoundRecord(
+    RoundId Id, ImmutableArray<HospitalId> Included, ImmutableArray<Dropout> Dropped, Digest Model)
+{
+    /// <summary>The name of the round's step, such as prepare, train or evaluate.</summary>
+    public string Step { get; init; } = "";
+
+    /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
+    public int Iteration { get; init; }
+
+    /// <summary>SHA-256 of the open sum.</summary>
+    public Digest Sum { get; init; }
+
+    /// <summary>SHA-256 of the job's findings after the round; default if there are none.</summary>
+    public Digest Findings { get; init; }
+
+    /// <summary>The sum of the hospitals' weights.</summary>
+    public long TotalWeight { get; init; }
+
+    /// <summary>Mean training loss of the model at the start of the round, over the patients of the survivors that sent
+    /// a loss. NaN if none did; infinite if a loss was beyond 1e9.</summary>
+    public double Loss { get; init; } = double.NaN;
+
+    /// <summary>What the analysis has measured in this round.</summary>
+    public ImmutableArray<RoundFigure> Figures { get; init; } = [];
+
+    /// <summary>How many survivors had an update beyond the range. Such an update is shortened as a whole. Not
+    /// counted with noise.</summary>
+    public int Shortened { get; init; }
+
+    /// <summary>The names of tensors that exceeded their range at a survivor. Empty with noise.</summary>
+    public ImmutableArray<string> TensorsBeyond { get; init; } = [];
+
+    /// <summary>How many survivors failed to train: weights or loss were not finite. Not counted with noise.</summary>
+    public int Failed { get; init; }
+
+    /// <summary>Payload bytes from the hospitals.</summary>
+    public long BytesUp { get; init; }
+
+    /// <summary>Payload bytes to the hospitals: one model for each.</summary>
+    public long BytesDown { get; init; }
+
+    public TimeSpan Duration { get; init; }
+
+    /// <summary>The figure with this key; null if the round has none.</summary>
+    public RoundFigure? FindFigure(string key) => Figures.FirstOrDefault(figure => figure.Key == key);
+
+    /// <summary>The record for other hospitals. They learn who dropped out, but not why.</summary>
+    public RoundRecord WithoutReasons() =>
+        this with { Dropped = [.. Dropped.Select(dropout => Dropout.WithoutReason(dropout.Hospital))] };
+
+    /// <summary>The rounds that improved the model, numbered from 1.</summary>
+    public static ImmutableArray<RoundRecord> ListIterations(IEnumerable<RoundRecord> rounds) =>
+    [
+        .. rounds.Where(record => record.Iteration > 0)
+            .Select(record => record with { Id = record.Id with { Round = record.Iteration } }),
+    ];
+}
+
+/// <summary>One measurement of a round. The hub stores and shows it, and does not know what it means.</summary>
+/// <param name="Key">Says who measured. It is also the key of the details in JSON for people.</param>
+/// <param name="Name">The name of the main figure, for people.</param>
+/// <param name="Value">The main figure; NaN if it is undefined.</param>
+/// <param name="Details">All figures, as a JSON object.</param>
+public sealed record RoundFigure(string Key, string Name, double Value, string Details)
+{
+    /// <summary>The key of the hospitals' own test of the model that the round started from.</summary>
+    public const string ByHospitals = "byHospitals";
+}
