@@ -17,7 +17,7 @@ namespace FedActors.Core.Steps;
 public sealed record SumStep : Step
 {
     /// <summary>The largest number in an answer. A double then holds the sum of 2^17 hospitals exactly.</summary>
-    public const long LargestNumber = 1L << 36;
+    public const long LargestNumber = WideNumbers.DigitBase;
 
     /// <param name="job">If it has noise, the step is one release. The job's clip limits the length of one patient's
     /// numbers.</param>

@@ -5,11 +5,10 @@
 //  Error:    none from 2^-68 on. A smaller number is rounded to a multiple of 2^-120. Read rounds to a double.
 
 using System.Numerics;
-using FedActors.Core.Steps;
 
 namespace FedActors.Core.VectorCodes;
 
-/// <summary>Writes a hospital's real numbers for a <see cref="SumStep"/>, and reads their totals.</summary>
+/// <summary>Writes a hospital's real numbers for a sum, and reads their totals.</summary>
 public static class WideNumbers
 {
     /// <summary>The largest size of a number, rounded down.</summary>
@@ -18,8 +17,11 @@ public static class WideNumbers
     /// <summary>Each number is a whole multiple of 2 to the power of minus this.</summary>
     public const int FractionBits = 120;
 
+    /// <summary>A number travels as digits to this base.</summary>
+    internal const long DigitBase = 1L << 36;
+
     private const int Digits = 7;
-    private const double Base = SumStep.LargestNumber;
+    private const double Base = DigitBase;
     private const double Offset = Base / 2;
 
     // An answer begins with two counts: all hospitals, and those whose numbers do not fit.
@@ -83,7 +85,7 @@ public static class WideNumbers
         for (var i = 0; i < sums.Length; i++)
         {
             foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
-                sums[i] = sums[i] * SumStep.LargestNumber + (long)(digit - offsets);
+                sums[i] = sums[i] * DigitBase + (long)(digit - offsets);
         }
         return sums;
     }

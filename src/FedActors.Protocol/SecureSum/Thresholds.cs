@@ -1,3 +1,5 @@
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Protocol.SecureSum;
 
 //  Thresholds
@@ -17,7 +19,7 @@ namespace FedActors.Protocol.SecureSum;
 public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinSurvivors)
 {
     /// <summary>The least number of hospitals. With fewer, a sum does not hide single updates.</summary>
-    public const int LeastHospitals = 3;
+    public const int LeastHospitals = CohortRules.LeastHospitals;
 
     /// <summary>Hospitals that may drop out before the survivors are fixed without preventing a sum.</summary>
     public int ToleratedDropouts => Hospitals - MinSurvivors;
