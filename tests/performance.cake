@@ -1,10 +1,12 @@
-// dotnet cake --target=Performance writes docs/performance.md from one run. Use a machine that does nothing else.
+// dotnet cake --target=Performance --proxy=URL writes docs/performance.md from one run. Use a machine that does nothing
+// else. The proxy must delay each direction by 20 ms.
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 
 Task("Performance").IsDependentOn("Build").Does(() =>
 {
     const string Main = "samples/breast-tumour/job.conf";
+    var proxy = Argument<string>("proxy");
     CleanDirectory("artifacts/performance");
     string[] rows =
     [
@@ -12,6 +14,18 @@ Task("Performance").IsDependentOn("Build").Does(() =>
             (_, seconds) => $"{seconds:0.0} s"),
         Measure("The main job on six real nodes, with their start", $"rehearse {Main} --out artifacts/performance/b",
             (_, seconds) => $"{seconds:0.0} s"),
+        Measure("A direct round on real nodes", "bench round --hospitals 5 --parameters 31 --rounds 200", DescribeRound),
+        Measure("A guarded round", "bench round --hospitals 5 --parameters 31 --rounds 200 --guarded", DescribeRound),
+        Measure("A direct round with 40 ms of delay",
+            $"bench round --hospitals 5 --parameters 31 --rounds 100 --proxy {proxy}", DescribeRound),
+        Measure("A guarded round with 40 ms of delay",
+            $"bench round --hospitals 5 --parameters 31 --rounds 30 --guarded --proxy {proxy}", DescribeRound),
+        Measure("A direct round of 10 hospitals", "bench round --hospitals 10 --parameters 31 --rounds 200", DescribeRound),
+        Measure("A direct round of 20 hospitals", "bench round --hospitals 20 --parameters 31 --rounds 100", DescribeRound),
+        Measure("A direct round of a million weights",
+            "bench round --hospitals 5 --parameters 1000000 --rounds 10", DescribeLargeRound),
+        Measure("A direct round of 25 million weights",
+            "bench round --hospitals 3 --parameters 25000000 --rounds 2", DescribeLargeRound),
         Measure("A simulated round of 1,000 hospitals, without masks", "bench simulation --hospitals 1000 --rounds 50",
             (found, _) => $"{found("roundMs"):0} ms, {found("peakRssMb"):0} MB of memory"),
         Measure("One secure sum of a million weights", "bench secagg --hospitals 100 --parameters 1000000 --dropout 0.1",
@@ -24,7 +38,8 @@ Task("Performance").IsDependentOn("Build").Does(() =>
         # Performance
 
         `dotnet cake --target=Performance` wrote this page from one run on {DateTime.UtcNow:yyyy-MM-dd}, with {Environment.ProcessorCount} cores and no GPU.
-        All nodes shared this machine, so the times include no network. Run the target to get your own figures.
+        All nodes shared this machine. A proxy added the delay: 20 ms in each direction. Run the target to get your own figures.
+        A round's time is the median. Its processor time is that of all nodes together, and its memory is the peak above an idle node.
 
         `bench` stands for `dotnet run -c Release --project tests/FedActors.Benchmarks --`. The other commands are those of `fedactors`.
 
@@ -34,6 +49,12 @@ Task("Performance").IsDependentOn("Build").Does(() =>
 
         """.ReplaceLineEndings("\n"));
 });
+
+string DescribeRound(Func<string, double> found, double seconds) =>
+    $"{1000 * found("medianRoundSeconds"):#,0} ms; processor time {1000 * found("cpuSecondsPerRound"):#,0} ms";
+
+string DescribeLargeRound(Func<string, double> found, double seconds) => DescribeRound(found, seconds)
+    + $"; {found("hubMemoryMb"):#,0} MB at the hub, {found("hospitalMemoryMb"):#,0} MB at a hospital";
 
 // "describe" gets the numbers of the command's JSON, and the seconds from its start to its end.
 string Measure(string what, string command, Func<Func<string, double>, double, string> describe)

@@ -5,9 +5,9 @@ using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
 using FedActors.Analyses.Validation;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Analyses;

@@ -25,6 +25,8 @@ internal static class RehearseCommand
         var port = Count("--port", "N",
             "The hub's port for hospitals. Its management endpoint takes the next port. 0: choose free ports.",
             usual: 0, least: 0, most: 65_534);
+        var proxy = Optional<string?>("--proxy", "URL",
+            "The hospitals reach the hub through this HTTP proxy, for example one that adds a network's delay.");
         var keep = Switch("--keep", "Leave the nodes running after the job, until Ctrl+C.");
         var command = new CommandWithExample(
             "rehearse",
@@ -32,7 +34,7 @@ internal static class RehearseCommand
                 + "with certificates, TLS, policies and databases.",
             "fedactors rehearse samples/breast-tumour/job.conf --set job.training.rounds=20")
         {
-            file, data, output, set, port, keep,
+            file, data, output, set, port, proxy, keep,
         };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -46,7 +48,10 @@ internal static class RehearseCommand
                 var name = study.IsFromFile ? study.Name : study.Setup.Job.ShortName;
                 var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
                 using var folder = RehearsalFolder.Open(path);
-                await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress());
+                await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress())
+                {
+                    Proxy = parsed.GetValue(proxy),
+                };
                 var result = await rehearsal.RunAsync(cancel);
                 terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));
                 if (parsed.GetValue(keep))
@@ -67,6 +72,7 @@ internal static class RehearseCommand
     private static void Print(RehearsalResult result, TextWriter output)
     {
         output.WriteLine($"{result.Job}: done in {result.DurationSeconds:0.0} s, on {result.Nodes.Length} processes.");
+        output.WriteLine($"Rounds:    {result.Rounds}, {1000 * result.MedianRoundSeconds:#,0} ms each (median)");
         output.WriteLine($"Hospitals: {string.Join(", ", result.Hospitals)}");
         if (result.WeightsSha256 is not null)
             output.WriteLine($"Weights:   {result.WeightsSha256}");

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

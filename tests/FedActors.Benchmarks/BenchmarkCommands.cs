@@ -13,7 +13,7 @@ internal static class BenchmarkCommands
 {
     public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
 
-    public static IReadOnlyList<Benchmark> All { get; } = [Simulation(), Training(), SecureSum()];
+    public static IReadOnlyList<Benchmark> All { get; } = [Simulation(), Training(), SecureSum(), Round()];
 
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
@@ -40,6 +40,28 @@ internal static class BenchmarkCommands
                 parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), cancel));
     }
 
+    private static Benchmark Round()
+    {
+        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 5, 3, Thresholds.MostHospitals);
+        var parameters = Count("--parameters", "D", "Number of weights of the model.", 31, 2, 100_000_000);
+        var rounds = Count("--rounds", "R", "Number of measured rounds, after a warm-up.", 200, 1, 100_000);
+        var guarded = Switch("--guarded", "Let the job allow dropouts, so that its attempts are guarded.");
+        var proxy = Optional<string?>("--proxy", "URL", "The hospitals reach the hub through this HTTP proxy.");
+        return new Benchmark(
+            "round", "Measures rounds of training on real nodes: one process for the hub and for each hospital.",
+            "--hospitals 5 --parameters 31 --rounds 200", [hospitals, parameters, rounds, guarded, proxy],
+            async (parsed, cancel) =>
+            {
+                var bench = new NodeRoundBench(
+                    parsed.GetValue(hospitals), parsed.GetValue(parameters), parsed.GetValue(rounds))
+                {
+                    IsGuarded = parsed.GetValue(guarded),
+                    Proxy = parsed.GetValue(proxy),
+                };
+                return await bench.RunAsync(cancel);
+            });
+    }
+
     private static Benchmark Training()
     {
         var model = Model("logistic-regression or mlp (layers 784-256-10).", ModelKind.Mlp);
@@ -62,11 +84,11 @@ internal static class BenchmarkCommands
 
     private static Benchmark SecureSum()
     {
-        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 100, 3, 10_000);
+        var hospitals = Count("--hospitals", "N", "Number of hospitals.", 100, 3, Thresholds.MostHospitals);
         var parameters = Count("--parameters", "D", "Number of coordinates in an update.", 100_000, 2, 100_000_000);
         var dropout = WithDefault("--dropout", "P",
             "Share of hospitals that drop out after they sent their key shares.", 0.1);
-        var seed = WithDefault("--seed", "S", "Seed of the generated keys and updates.", 1L);
+        var seed = WithDefault("--seed", "S", "Seed of the generated updates.", 1L);
         return new Benchmark(
             "secagg",
             "Measures one secure sum in memory: the cost for a hospital and for the hub. Also checks the sum.",

@@ -7,13 +7,6 @@ using FedActors.CommandLine;
 if (args is [var name, ..] && BenchmarkCommands.All.Any(benchmark => benchmark.Name == name))
     return await BenchmarkCommands.RunAsync(Terminal.OfProcess(), BenchmarkCommands.All, args);
 
-// rounds HOSPITALS PARAMETERS ROUNDS [masks]
-if (args is ["rounds", var hospitals, var parameters, var rounds, ..])
-{
-    await RoundBench.RunAsync(int.Parse(hospitals), int.Parse(parameters), int.Parse(rounds), args is [.., "masks"]);
-    return 0;
-}
-
 // data PATIENTS [FILE], or data-without-ids PATIENTS [FILE]
 if (args is ["data" or "data-without-ids", var patients, ..])
 {
@@ -35,20 +28,7 @@ if (args is ["transfer", var megabytes])
     return 0;
 }
 
-// crowd HOSPITALS ROUNDS
-if (args is ["crowd", var crowd, var turns])
-{
-    await ConnectionBench.CrowdAsync(int.Parse(crowd), int.Parse(turns));
-    return 0;
-}
-
-if (args is ["crowd-sites", var folder, var port, var sites])
-{
-    await ConnectionBench.RunSitesAsync(folder, int.Parse(port), int.Parse(sites));
-    return 0;
-}
-
 // Each benchmark is built as a separate program with all its dependencies. That can exceed the default of two minutes.
 var config = ManualConfig.Create(DefaultConfig.Instance).WithBuildTimeout(TimeSpan.FromMinutes(10));
-BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args, config);
+BenchmarkSwitcher.FromAssembly(typeof(BenchmarkCommands).Assembly).Run(args, config);
 return 0;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using BenchmarkDotNet.Attributes;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 
@@ -50,10 +51,10 @@ public class MaskBenchmarks
     }
 
     [Benchmark]
-    public void ExpandAndAdd() => MaskStream.Apply(_vector, 32, _keys, _subtract);
+    public void ExpandAndAdd() => MaskStream.Apply(tag: 0, _vector, 32, _keys, _subtract);
 
     [Benchmark]
-    public void ExpandAndAdd64() => MaskStream.Apply(_vector, 64, _keys, _subtract);
+    public void ExpandAndAdd64() => MaskStream.Apply(tag: 0, _vector, 64, _keys, _subtract);
 }
 
 /// <summary>Shares a 32-byte secret among n holders. The threshold is two thirds of them plus one.</summary>
@@ -102,37 +103,34 @@ public class FieldBenchmarks
     public UInt128 Inverse() => BinaryField128.Inverse(_a);
 }
 
-/// <summary>What two hospitals do to share a mask, and what a signature costs.</summary>
+/// <summary>What two hospitals do when an epoch begins, and what a signature costs.</summary>
 public class KeyAgreementBenchmarks
 {
-    private readonly EphemeralKey _mine = EphemeralKey.Draw(SecureRandomSource.Instance);
+    private readonly HybridKey _mine = HybridKey.Draw(SecureRandomSource.Instance);
+    private readonly HybridKey _peer = HybridKey.Draw(SecureRandomSource.Instance);
     private readonly SiteKey _site = SiteKey.Create(SecureRandomSource.Instance);
-    private readonly byte[] _secret = new byte[KeySchedule.KeySize];
     private readonly Digest _statement = Digest.Of("statement"u8);
-    private PeerKey _peer = null!;
-    private P256Point _point;
+    private ByteString _ciphertext;
     private Signature _signature;
 
     [GlobalSetup]
-    public void DrawPeer()
+    public void Prepare()
     {
-        _point = EphemeralKey.Draw(SecureRandomSource.Instance).Public;
-        _peer = PeerKey.Import(_point)!;
+        _ciphertext = _mine.Public.Encapsulate(SecureRandomSource.Instance).Ciphertext;
         _signature = _site.Sign(_statement);
     }
 
     [Benchmark]
-    public void DrawKey() => EphemeralKey.Draw(SecureRandomSource.Instance).Dispose();
+    public void DrawKey() => HybridKey.Draw(SecureRandomSource.Instance).Dispose();
 
     [Benchmark(Baseline = true)]
-    public void ImportAndAgree()
-    {
-        using var peer = PeerKey.Import(_point)!;
-        _mine.Agree(peer, _secret);
-    }
+    public void Agree() => _mine.Agree(_peer.Public.Curve).Dispose();
 
     [Benchmark]
-    public void Agree() => _mine.Agree(_peer, _secret);
+    public void Encapsulate() => _peer.Public.Encapsulate(SecureRandomSource.Instance).Secret.Dispose();
+
+    [Benchmark]
+    public void Decapsulate() => _mine.Decapsulate(_ciphertext).Dispose();
 
     [Benchmark]
     public Signature Sign() => _site.Sign(_statement);

@@ -5,7 +5,6 @@ using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
-using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;
@@ -103,7 +102,8 @@ public sealed class CommandLineTests
             "Took part: 3 of 5 hospitals in every round; berlin dropped out of 3 (no update before the deadline of "
                 + "60 s); madrid dropped out of 1 (the hospital was restarted)."));
         Assert.That(lines, Does.Contain(
-            "Secure aggregation: on. The coordinator could read only sums of at least 4 hospitals."));
+            "Secure aggregation: on. The hub could read nothing. "
+            + "Hospitals could read only sums of at least 4 hospitals."));
         Assert.That(lines, Does.Contain(
             "Differential privacy: off. There is no limit on what the model may reveal about one patient."));
         Assert.That(lines[^1], Is.EqualTo($"Report: {Path.Combine("out/breast-tumour", "report.html")}"));
@@ -401,7 +401,7 @@ public sealed class CommandLineTests
     private static FaultException TwoFaults() => new(
         new Fault(InputFaults.ValueOutOfRange, "0 is out of range.",
             "job.conf: job.training.rounds", "Write a whole number from 1 to 10."),
-        new Fault(HubFaults.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower job.cohort.minimum."));
+        new Fault(JobFaults.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower job.cohort.minimum."));
 
     private string[] Row(string start) =>
         Lines(_output).First(line => line.TrimStart().StartsWith(start, StringComparison.Ordinal))

@@ -38,7 +38,7 @@ public sealed class ResultCommandsTests
     [Test]
     public void A_signed_result_names_who_asked_who_computed_it_who_is_missing_and_what_is_not_proven()
     {
-        Export(_office, ResultVerdict.Computed, ResultVerdict.MissedLastSum);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
         File.WriteAllText(Path.Combine(_folder, "mine.csv"), "");
 
         var (exit, output, error) = Verify(_office, AcceptMissing);
@@ -48,11 +48,11 @@ public sealed class ResultCommandsTests
         Assert.That(_notes,
             Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
         Assert.That(output, Does.Contain($"asked by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
-            .And.Contain("berlin: computed this result").And.Contain("milan: took part")
+            .And.Contain("berlin, milan: computed this result")
             .And.Contain("Not signed  paris")
-            .And.Contain("Not covered mine.csv").And.Contain("does not prove that the hub added honestly"));
+            .And.Contain("Not covered mine.csv").And.Contain("Nobody can check a hospital's own data"));
         Assert.That($"{document["computed"]!.ToJsonString()} {document["missing"]!.ToJsonString()}",
-            Is.EqualTo("""["berlin"] ["paris"]"""));
+            Is.EqualTo("""["berlin","milan"] ["paris"]"""));
     }
 
     [TestCase("result.json")]
@@ -63,7 +63,7 @@ public sealed class ResultCommandsTests
     [TestCase("report.html")]
     public void A_changed_byte_in_any_file_is_found(string name)
     {
-        Export(_office, ResultVerdict.Computed);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
         var path = Path.Combine(_folder, name);
         var sound = File.ReadAllBytes(path);
 
@@ -79,7 +79,7 @@ public sealed class ResultCommandsTests
     [Test]
     public void A_result_without_its_model_or_its_signatures_fails([Values] bool losesModel)
     {
-        Export(_office, ResultVerdict.Computed);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
 
         File.Delete(Path.Combine(_folder, losesModel ? "model.safetensors" : "signatures.json"));
 
@@ -89,7 +89,7 @@ public sealed class ResultCommandsTests
     [Test]
     public void A_changed_purpose_and_another_fingerprint_fail()
     {
-        Export(_office, ResultVerdict.Computed);
+        Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
         AssertFails(Fedactors.RunHere("result", "verify", _folder, "--fingerprint", $"{Digest.Of([])}"), "FA-7013");
         var path = Path.Combine(_folder, "signatures.json");
 
@@ -104,7 +104,7 @@ public sealed class ResultCommandsTests
     {
         Export(_office);
 
-        Assert.That(_notes, Does.Contain("berlin has not signed").And.Contain("FA-8211"));
+        Assert.That(_notes, Does.Contain("berlin has not signed"));
         AssertFails(Verify(_office), "FA-8211");
     }
 
@@ -123,7 +123,7 @@ public sealed class ResultCommandsTests
     {
         using var office = new Office("berlin", "milan", "paris");
         office.Revoke(LocalFederation.Researcher);
-        Export(office, ResultVerdict.Computed);
+        Export(office, ResultVerdict.Computed, ResultVerdict.Computed);
 
         office.Revoke("berlin");
 
@@ -230,17 +230,16 @@ public sealed class ResultCommandsTests
         var study = SignedStudy.Sign(
             office.Federation.Fingerprint, proposed, LocalFederation.Researcher, researcher.SiteKey);
         var compiled = plan.Job.Compile().Within(proposed.Name);
-        var job = SignedJob.Sign(study.Hash, compiled, LocalFederation.Researcher, researcher.SiteKey);
+        var job = MadeUpStudy.Wrap(compiled, study.Hash, LocalFederation.Researcher).SignedBy(researcher.SiteKey);
         var claim = new ResultClaim(study, job, Digest.Of(result.ToBytes()), weights.Hash);
         var answers = Hospitals.Select((hospital, index) => index < verdicts.Length
             ? Sign(office, claim, hospital, verdicts[index])
             : ResultAnswer.WithoutSignature(hospital, "It was away."));
         using var hub = office.Open(LocalFederation.Hub);
-        var signed = new SignedResult(
-            result.ToBytes(), new(new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes])));
+        var evidence = new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes]);
         var notes = new StringBuilder();
         var log = new ProgressLog(line => notes.AppendLine(line), TimeProvider.System);
-        new ResultExport(result, weights, signed).Write(_folder, log);
+        new ResultExport(result.ToBytes(), weights, evidence).Write(_folder, log);
         _notes = notes.ToString();
     }
 

@@ -210,7 +210,7 @@ public sealed class BackupTests : StudyFixture
 
     private async Task<string> ProposeOpenlyAsync(string job)
     {
-        await Federation.Study.ProposeAsync();
+        await Federation.Study.ProposeAndWaitAsync();
         var file = Federation.WriteJob(job);
         Federation.Study.ApproveTraining(file);
         return file;

@@ -13,16 +13,17 @@ public sealed class BestModelTests
         await using var federation = new SmallFederation();
         // Such steps overshoot, so later models are worse than an early one.
         federation.WriteJob(keys: """
-            training { rounds = 60, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
+            training { rounds = 300, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
             """);
         var hub = await federation.StartHubWith("small");
         var committed = LogLine.Of(hub.System, "Round 5 is committed");
         await StartHospitalsAsync(federation);
         await committed;
-        foreach (var node in SmallFederation.Hospitals.Prepend("hub"))
-            await federation.StopAsync(node);
+        foreach (var hospital in SmallFederation.Hospitals)
+            await federation.StopAsync(hospital);
         Assert.That(federation.ReadResult("small"), Is.Null, "The job must not be done yet.");
+        await federation.StopAsync("hub");
 
         hub = await federation.StartHub("");
         await StartHospitalsAsync(federation);
@@ -32,8 +33,8 @@ public sealed class BestModelTests
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         var result = federation.ReadResult("small")!;
         Assert.That(result.KeptRound, Is.LessThan(3));
-        var model = await hub.Operators!.ReadModelAsync("study.small", default);
-        Assert.That($"{model.Name}", Is.EqualTo(result.WeightsSha256));
+        var model = await federation.Study.FetchWeightsAsync("small");
+        Assert.That($"{model.Hash}", Is.EqualTo(result.WeightsSha256));
     }
 
     private static async Task StartHospitalsAsync(SmallFederation federation)

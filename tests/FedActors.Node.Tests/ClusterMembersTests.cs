@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Data;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
@@ -188,7 +187,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
                     [
                         PoisonPill.Instance, Kill.Instance, new Identify(1), "text", new byte[] { 1 },
                     new RoundProtocol.Declined(new RoundId("study.small", 1, 1), madrid, DropReason.Refused, "forged"),
-                    new SupervisionProtocol.GiveUp(new RoundId("study.small", 1, 1), madrid),
+                    new RoundProtocol.Ready(new RoundId("study.small", 1, 1), madrid),
                 ])
                     {
                         attacker.At(path).Tell(message);
@@ -211,7 +210,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.System, "Round study.small#3: its sum is opened here");
+        var opened = LogLine.Of(aggregator.System, "Round study.small#3: its vectors are added here");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -229,11 +228,11 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     [Test]
     public async Task An_aggregator_that_dies_in_the_middle_of_a_round_costs_neither_the_round_nor_its_model()
     {
-        var job = _federation.WriteJob(keys: "training { rounds = 12 }");
+        var job = _federation.WriteJob(keys: "training { rounds = 100 }");
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.System, "Round study.small#4: its sum is opened here");
-        var lost = LogLine.Of(hub.System, "is lost, the session goes on here");
+        var opened = LogLine.Of(aggregator.System, "Round study.small#4: its vectors are added here");
+        var lost = LogLine.Of(hub.System, "its vectors are added here now");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 

@@ -171,7 +171,8 @@ public sealed class DataOfficerTests : IDisposable
         int patients, bool isFew)
     {
         var first = Officer.Approve("trial").Study;
-        var job = new SignedJob(first.Signed.Hash, Compile("trial", "job", ""), "rita", Unchecked);
+        var job =
+            MadeUpStudy.Wrap(Compile("trial", "job", ""), first.Signed.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "trial.job", job));
         Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot, default, IsAllowance: false));
         Officer.Refuse("trial", "It is over.");

@@ -6,11 +6,9 @@ using FedActors.Analyses.Questions;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Client.Results;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
@@ -21,7 +19,6 @@ using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Simulation.Runs;
-using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;
 
@@ -80,7 +77,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
         var expected = (await SimulateAsync(job)).State!.Find<Baseline>()!;
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
-        var model = await ExportAsync(hub);
+        var model = TrainedModel.Read(
+            _federation.ReadResult("small")!, await _federation.Study.FetchWeightsAsync("small"));
         Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
     }
 
@@ -97,17 +95,10 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Caller = Caller.From(hub.Operators.Identity!.Roster.FindPerson(LocalFederation.Researcher)!),
     };
 
-    private static async Task<TrainedModel> ExportAsync(NodeHost hub)
-    {
-        var exported = await JobResults.ExportModelAsync(AsResearcher(hub), "small", default);
-        var export = ResultExport.Read(exported, signed: null);
-        return TrainedModel.Read(export.Result, export.Weights!);
-    }
-
     [TestCase("Round 1 is committed")]
     [TestCase("Round 2 is committed")]
     [TestCase("Job study.small begins")]
-    public async Task A_restarted_hub_ends_with_the_same_model_and_decides_its_inputs_once(string moment)
+    public async Task A_restarted_hub_ends_with_the_same_model(string moment)
     {
         var job = WriteJob(Open);
         var hub = await _federation.StartHubWith("small");
@@ -120,7 +111,6 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo((await SimulateAsync(job)).Result.WeightsSha256));
-        Assert.That(Count("scheduler", "model-described/1"), Is.EqualTo(1));
     }
 
     [TestCase("paris", "unit = mg", "unit = g", "FA-2072", "declare 'dose' differently: unit")]
@@ -137,7 +127,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(number).And.Contain(told));
+        Assert.That((await _federation.Study.ShowAsync("small")).Reason, Does.StartWith(number).And.Contain(told));
     }
 
     [Test]
@@ -157,22 +147,15 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_hub_deletes_the_state_of_a_job_that_is_done_and_never_exports_it()
+    public async Task A_job_without_a_model_exports_none()
     {
         WriteJob($"analysis = describe, {Open}");
         var hub = await _federation.StartHubWith("small");
-        var hasCounted = LogLine.Of(hub.System, "Round 2 is committed");
         await StartHospitals();
-        await hasCounted;
 
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         Assert.That(() => JobResults.ExportModelAsync(AsResearcher(hub), "small", default),
             Throws.TypeOf<FaultException>().With.Message.StartsWith(HubFaults.NothingCommitted.Code()));
-        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
-        // The store answers in order, so it has deleted the state by now.
-        await hub.Scheduler.Ask<BlobProtocol.Found>(
-            new SchedulerProtocol.ResultWanted("study.small"), TimeSpan.FromSeconds(10));
-
-        Assert.That(CountRows("SELECT count(*) FROM blobs"), Is.EqualTo(1), "only the result");
         Assert.That(_federation.ReadResult("small"), Is.Not.Null);
     }
 
@@ -186,22 +169,18 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             _federation.WritePolicy(hospital, "without-noise = any-hospitals, maximum-cells = 20");
         await StartHospitals(section: SmallFederation.PrivacySection);
 
-        var ended = await EndOf(hub);
+        await EndOf(hub);
 
-        Assert.That(ended.Reason, Does.StartWith(code));
-        Assert.That((await hub.Operators!.JobAsync("small", default)).Job.Fault?.ExitCode,
-            Is.EqualTo(ExitCode.Refused));
+        var shown = await _federation.Study.ShowAsync("small");
+        Assert.That((shown.Code, shown.Refused), Is.EqualTo((code, true)));
     }
 
     [Test]
-    public async Task Hub_and_hospital_say_how_many_patients_are_left_out()
+    public async Task The_result_and_the_hospital_say_how_many_patients_are_left_out()
     {
         WriteJob(Open);
         var hub = await _federation.StartHubWith("small");
-        var said = new List<Task>
-        {
-            LogLine.Of(hub.System, "FA-4034"),
-        };
+        var said = new List<Task>();
         foreach (var hospital in SmallFederation.Hospitals)
         {
             var file = _federation.WriteHospital(hospital, $"hospital.datasets.ward.{Declared}");
@@ -209,7 +188,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
                 $"SELECT {Inputs}, if(nr = 5, NULL, (y = 'a')::text)", StringComparison.Ordinal));
             var node = await _federation.StartAsync(file);
             // The job begins when the last hospital is there.
-            if (said.Count == 1)
+            if (said.Count == 0)
                 said.Add(
                     LogLine.Of(node.System, "Patients who are left out: 1. The reason: no value in the target 'y'."));
         }
@@ -329,18 +308,4 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
     private PatientStatistics Described(string job) =>
         PublishedStatistics.Read(_federation.ReadResult(job)!);
-
-    // Events in the hub's journal.
-    private long Count(string actor, string manifest) =>
-        CountRows($"SELECT count(*) FROM journal WHERE persistence_id = '{actor}' AND manifest = '{manifest}'");
-
-    private long CountRows(string query)
-    {
-        using var connection =
-            new SqliteConnection($"Data Source={_federation.Office.PathOf("hub", "state", "state.db")};Mode=ReadOnly");
-        connection.Open();
-        using var command = connection.CreateCommand();
-        command.CommandText = query;
-        return (long)command.ExecuteScalar()!;
-    }
 }

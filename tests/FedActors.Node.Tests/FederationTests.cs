@@ -1,15 +1,13 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Analyses.Scoring;
-using FedActors.Core.Faults;
+using FedActors.Core.Steps;
 using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
 using Microsoft.Data.Sqlite;
@@ -77,6 +75,7 @@ public sealed class FederationTests : IAsyncDisposable
     {
         const string Rule = "without-noise = same-hospitals";
         await using var federation = new SmallFederation("berlin", "madrid", "paris", "rome");
+        federation.Study.NeedsAll = true;
         federation.WriteJob();
         var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -123,8 +122,9 @@ public sealed class FederationTests : IAsyncDisposable
 
         await EndsWithTheModelOf(job, hub);
 
-        // Each hospital has computed the final model, so it evaluates that model without a download.
-        Assert.That(link.Carried, Is.InRange(6 * Vector, 7 * Vector));
+        // Each hospital has computed the final model, so it evaluates that model without a download. One of them sends
+        // it to the hub, encrypted.
+        Assert.That(link.Carried, Is.InRange(8 * Vector, 9 * Vector));
     }
 
     [Test]
@@ -201,13 +201,27 @@ public sealed class FederationTests : IAsyncDisposable
         }
     }
 
-    [TestCase("start-from = nobody", TestName = "A_job_that_starts_from_one_the_hub_does_not_have_is_refused")]
-    [TestCase("start-from = small, model { kind = mlp }",
-        TestName = "A_job_that_starts_from_one_with_other_layers_is_refused")]
-    public async Task A_job_is_refused_that_starts_from(string keys)
+    [Test]
+    public async Task Hospitals_refuse_a_job_that_starts_from_one_with_other_layers()
     {
         _federation.WriteJob();
-        var further = _federation.WriteJob("further", keys);
+        _federation.WriteJob("further", "start-from = small, model { kind = mlp }");
+        var hub = await _federation.StartHubWith("small");
+        await _federation.SubmitAsync("further");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
+
+        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
+
+        Assert.That((await _federation.Study.ShowAsync("further")).Reason,
+            Does.Contain(JobFaults.NoModelToStartFrom.Code()).And.Contain("other layers"));
+    }
+
+    [Test]
+    public async Task A_job_that_starts_from_one_the_hub_does_not_have_is_refused()
+    {
+        _federation.WriteJob();
+        var further = _federation.WriteJob("further", "start-from = nobody");
         var hub = await _federation.StartHubWith("small");
 
         var refused = await hub.Scheduler.Ask<SchedulerProtocol.Refused>(
@@ -229,15 +243,13 @@ public sealed class FederationTests : IAsyncDisposable
             await _federation.StartHoldingOut(hospital, "nr % 2 = 0");
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
-        var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(
-            new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted()), TimeSpan.FromSeconds(10));
-
+        var rounds = await _federation.Study.FetchRoundsAsync("small");
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
-        var initial = RoundRecord.ListIterations(records.Committed)[0].FindTest()!;
+        var initial = RoundRecord.ListIterations(rounds)[0].FindTest()!;
         Assert.That((initial.Hospitals, initial.N), Is.EqualTo((3, (long)kept.Length)));
         Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
-        Assert.That(RoundRecord.ListIterations(records.Committed).Select(record => record.TotalWeight),
+        Assert.That(RoundRecord.ListIterations(rounds).Select(record => record.TotalWeight),
             Is.All.EqualTo(12), "the other patients are used for training");
     }
 

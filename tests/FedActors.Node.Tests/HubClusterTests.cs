@@ -61,7 +61,7 @@ public sealed class HubClusterTests : IAsyncDisposable
                     node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
 
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-            Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(job)));
+            Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
             Assert.That(EpochOf(server), Is.GreaterThan(epoch));
             Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
                 Is.EqualTo((long)Many + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
@@ -130,7 +130,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     {
         using var server = Postgres.Start();
         await using var hub = await Begin(server, "stable-after = 1s, roles = [coordinator, aggregator]");
-        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, "its sum is opened here")).ToArray();
+        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, "its vectors are added here")).ToArray();
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
 
@@ -138,7 +138,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             Patience);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
+        Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(hub.Job)));
         await await Task.WhenAny(opened);
         Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "the leader never changed");
         // What 'cluster show' says, at a node that does not lead.
@@ -194,14 +194,14 @@ public sealed class HubClusterTests : IAsyncDisposable
     private static Task CommittedByAnother(LinkedHub hub) =>
         Task.WhenAny(hub.Nodes[1..].Select(node => LogLine.Of(node.System, "is committed"))).Unwrap();
 
-    private static async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
+    private async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
     {
         var ended = await await Task.WhenAny(
             hub.Nodes[1..].Select(
                 node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        Assert.That(ended.Reason, Does.Contain(await SmallFederation.Simulated(hub.Job)));
+        Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(hub.Job)));
         Assert.That(EpochOf(server), Is.GreaterThan(hub.Epoch));
         Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
             Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));

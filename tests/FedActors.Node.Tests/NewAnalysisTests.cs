@@ -55,7 +55,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 
         Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
         Assert.That(page, Does.Contain("runs the analysis counts-above").And.Match(@"threshold +8"));
-        var result = (await Hub.Operators!.ResultAsync(await Hub.Operators.JobAsync("new", default), default))!;
+        var result = (await new OpenStudy(_federation.Office, "trial").FetchResultAsync("new"))!;
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
         Assert.That(result.FindTable("counts")!.Rows.Select(row => row.Values[0]),
             Is.EqualTo((double[])[1200, 300]).Within(50));
@@ -133,7 +133,9 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     {
         using var author = _federation.Office.Open(LocalFederation.Researcher);
         var job = JobSubmission.Prepare(JobFile.Open(In($"{name}.conf"), [], Extended), _study.Plan).Job;
-        var signed = SignedJob.Sign(_study.Hash, job, author.Name, author.SiteKey);
+        var outline = PaperStudy.DrawOutline(job, Extended.Create);
+        var signed = new SignedJob(_study.Hash, job, outline, NeedsAll: !outline.HasNoise, author.Name)
+            .SignedBy(author.SiteKey);
         await Hub.Scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Submit(signed, name), Patience);
         await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
         return (await Hub.Operators!.JobAsync(name, default)).Job;

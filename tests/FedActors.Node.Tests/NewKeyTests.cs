@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
@@ -114,7 +115,7 @@ public sealed class NewKeyTests : StudyFixture
     }
 
     [Test]
-    public async Task A_job_names_a_model_by_its_hash_only_if_its_person_may_read_that_model()
+    public async Task A_hash_gives_no_model_to_a_job_and_the_models_folder_does()
     {
         var sam = Office.Enrol(Role.Researcher, "sam");
         var hub = await StartAsync();
@@ -129,9 +130,9 @@ public sealed class NewKeyTests : StudyFixture
         File.WriteAllText(In("own.conf"), study.Replace(Person, "sam", StringComparison.Ordinal));
         Assert.That(Run(sam, $"study propose {In("own.conf")}"), Is.EqualTo("0"));
 
-        var refused = await NameWeightsAsync<SchedulerProtocol.Refused>(hub, "sam", "own");
+        var refused = await NameWeightsAsync(hub, "sam", "own");
         Assert.That(refused.Faults.Single().Code, Is.EqualTo("FA-4008"));
-        await NameWeightsAsync<SchedulerProtocol.Accepted>(hub, Person, "trial");
+        Research($"job submit {In("test.conf")} --study trial");
         // Whoever has got the model's folder can read the model.
         Assert.That(Run(sam, $"job submit {In("test.conf")} --study own"), Is.EqualTo("0"));
 
@@ -173,12 +174,14 @@ public sealed class NewKeyTests : StudyFixture
         Ask($"study show trial --identity {identity}")["hospitals"]!.AsArray().Select(one => $"{one!["answer"]}"));
 
     // Submits test.conf with the hash of its weights, but without the weights.
-    private async Task<TAnswer> NameWeightsAsync<TAnswer>(NodeHost hub, string person, string name)
+    private async Task<SchedulerProtocol.Refused> NameWeightsAsync(NodeHost hub, string person, string name)
     {
         var study = (await hub.Operators!.ViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
         var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
         using var author = Office.Open(person);
-        var submit = new SchedulerProtocol.Submit(SignedJob.Sign(study.Hash, job, person, author.SiteKey), "test.conf");
-        return await hub.Scheduler.Ask<TAnswer>(submit, TimeSpan.FromSeconds(60));
+        var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
+        var signed = new SignedJob(study.Hash, job, outline, NeedsAll: false, person).SignedBy(author.SiteKey);
+        var submit = new SchedulerProtocol.Submit(signed, "test.conf");
+        return await hub.Scheduler.Ask<SchedulerProtocol.Refused>(submit, TimeSpan.FromSeconds(60));
     }
 }

@@ -2,7 +2,6 @@ using System.Net;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Akka.Actor;
-using FedActors.Core.Faults;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
@@ -71,8 +70,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That(Metric().Matches(metrics).Select(match => match.Groups[1].Value), Is.EquivalentTo(Reviewed));
         foreach (var hospital in Hospitals)
             Assert.That(metrics, Does.Contain($"fedactors_hospital_connected{{hospital=\"{hospital}\"}} 1\n"));
-        foreach (var phase in (string[])
-            ["training", "advertise-keys", "share-keys", "masked-input", "consistency", "unmask", "commit"])
+        // Three hospitals leave no room for a dropout. So all attempts are direct.
+        foreach (var phase in (string[])["training", "commit"])
             Assert.That(metrics, Does.Match($"phase_duration_seconds_count{{phase=\"{phase}\"}} [1-9]"));
         Assert.That(metrics, Does.Match("fedactors_rounds_total{result=\"committed\"} ([3-9]|[1-9][0-9])")
             .And.Match("fedactors_privacy_epsilon_spent{scope=\"ward\"} 2\n"));

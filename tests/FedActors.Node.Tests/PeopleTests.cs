@@ -117,7 +117,7 @@ public sealed class PeopleTests : IAsyncDisposable
 
         Assert.That(commands.Select(same => $"{same.Key}: {string.Join(", ", same)}"), Is.EquivalentTo((string[])
         [
-            "researcher: study propose, job submit, job export",
+            "researcher: study propose, job submit, job export, letters list",
             "researcher+operator: datasets list, datasets show, job show, job watch, job abort, rounds watch, "
                 + "rounds show, rounds explain",
             "researcher+operator+auditor: study list, study show, job list, rounds list, rounds grid, hospitals list, "

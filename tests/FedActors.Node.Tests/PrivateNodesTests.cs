@@ -1,9 +1,12 @@
 using System.Text;
 using Akka.Actor;
+using FedActors.Analyses;
 using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Records;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
+using FedActors.Protocol.Studies;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;
@@ -56,7 +59,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(code).And.Not.Contain("policy.conf"));
+        var reason = (await _federation.Study.ShowAsync("small")).Reason;
+        Assert.That(reason, Does.StartWith(code).And.Not.Contain("policy.conf"));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
 
         ChangePolicy("madrid", "");
@@ -95,7 +99,10 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         foreach (var site in SmallFederation.Hospitals.Append("hub"))
             await _federation.StopAsync(site);
-        var run = (await ViewJob(await _federation.StartHubWith("small"))).Run!;
+        var job = (await ViewJob(await _federation.StartHubWith("small"))).Job;
+        var run = AnalysisRun.Open(
+            job.Signed.Job with { Start = new JobStart(NominalPatients: job.NominalPatients) },
+            AnalysisCatalog.BuiltIn.Create);
         Assert.That(run.Job.Patients, Is.EqualTo(total));
         var begun = new StudyBookFile(_federation.Office.PathOf("paris", "state")).Read().FindJob("study.small")!.Begun;
         Assert.That(run.Hash, Is.EqualTo(begun!.Plan));
@@ -123,23 +130,25 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         _federation.WriteJob("given");
         await _federation.SubmitAsync("given");
 
-        Assert.That((await EndOf(hub)).Reason, Does.StartWith("its model is").And.EqualTo(counted.Reason));
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+        Assert.That(_federation.ResultOf("given"), Is.Not.Null.And.EqualTo(_federation.ResultOf("small")));
     }
 
-    [Test]
-    public async Task A_refusing_policy_and_a_lost_ledger_are_recorded_as_dropouts_with_their_fault_numbers()
+    [TestCase("modes = [], without-noise = any-hospitals", true, "FA-6011")]
+    [TestCase("", false, "FA-6026")]
+    public async Task A_refusing_policy_and_a_lost_ledger_are_recorded_as_dropouts_with_their_fault_numbers(
+        string rules, bool hasLedger, string code)
     {
-        var hub = await StartHub("privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
+        var hub = await StartHub(Noise);
         await StartHospital("berlin", "");
-        await StartHospital("madrid", "modes = [], without-noise = any-hospitals");
-        await StartHospital("paris", "", hasLedger: false);
+        await StartHospital("madrid", "");
+        await StartHospital("paris", rules, hasLedger);
 
         var ended = await EndOf(hub);
 
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed), "one hospital is too few");
-        Assert.That(ended.Reason, Does.StartWith("FA-6011"));
-        Assert.That(Recorded("attempt-failed/1").Single(),
-            Does.Match("madrid.*FA-6011").And.Match("paris.*FA-6026").And.Not.Contain("berlin"));
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed), "two hospitals are too few");
+        Assert.That(ended.Reason, Does.StartWith(code));
+        Assert.That(Recorded("attempt-failed/1").Single(), Does.Match($"paris.*{code}").And.Not.Contain("berlin"));
         Assert.That(_federation.LedgerOf("madrid").Grants, Is.Empty, "a refusal spends no budget");
     }
 

@@ -1,8 +1,8 @@
-using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Tests;

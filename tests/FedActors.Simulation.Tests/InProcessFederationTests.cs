@@ -9,11 +9,10 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.Faults;
-using FedActors.Core.Faults;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
@@ -146,14 +145,14 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task Sums_without_masks_are_the_same_integers()
+    public async Task Sums_without_masks_give_the_same_models()
     {
         var plan = Plans.Small().WithEvaluation(_ => ByHospitals);
 
         var masked = await Run(plan, Plans.Sites(), "masked");
         var unmasked = await Run(plan, Plans.Sites(), "unmasked", masks: false);
 
-        Assert.That(unmasked.Select(record => record.Sum), Is.EqualTo(masked.Select(record => record.Sum)));
+        Assert.That(unmasked.Select(record => record.Model), Is.EqualTo(masked.Select(record => record.Model)));
     }
 
     [Test]

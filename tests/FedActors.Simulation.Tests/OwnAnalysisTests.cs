@@ -6,18 +6,15 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Tests;
 
 /// <summary>The federation runs an analysis that it does not know, and keeps the rules of every analysis.</summary>
-public sealed class OwnAnalysisTests : ActorTest
+public sealed class OwnAnalysisTests
 {
     private const string Dictionary = "dictionary { age.type = number, y.type = boolean }";
 
@@ -76,28 +73,9 @@ public sealed class OwnAnalysisTests : ActorTest
     }
 
     [Test]
-    public void A_hospital_declines_a_later_exact_sum_without_one_of_the_first_hospitals() =>
-        Assert.That(Offer(AfterFirstSum(), Five[..4]),
-            Is.InstanceOf<RoundProtocol.Declined>().With.Property("Detail").Contains("must hold a, b, c, d, e"));
-
-    [Test]
-    public void A_hospital_declines_a_round_after_the_last_step() =>
-        Assert.That(Offer(AfterFirstSum() with { Sums = 2 }, Five),
-            Is.InstanceOf<RoundProtocol.Declined>().With.Property("Detail").Contains("the job ends before it"));
-
-    [Test]
-    public void A_hospital_answers_no_question_from_findings_that_nobody_has_signed() =>
-        Assert.That(Offer(AfterFirstSum(), Five), Is.InstanceOf<RoundProtocol.ModelUnknown>());
-
-    [Test]
-    public void A_hospital_declines_a_first_round_with_invented_findings() =>
-        Assert.That(Offer(AfterFirstSum() with { Sums = 0 }, Five),
-            Is.InstanceOf<RoundProtocol.Declined>().With.Property("Detail").StartsWith("FA-5009"));
-
-    [Test]
-    public void A_hospital_declines_findings_that_it_cannot_read() =>
-        Assert.That(Offer(State.Empty with { Findings = Findings.Parse("Everybody [1\n"u8), Sums = 1 }, Five),
-            Is.InstanceOf<RoundProtocol.Declined>().With.Property("Detail").Contains("does not fit the job"));
+    public void A_hospital_plans_no_later_exact_sum_without_one_of_the_first_hospitals() =>
+        Assert.That(() => _run.PlanRound(AfterFirstSum(), [.. Five[..4]]),
+            Throws.TypeOf<FaultException>().With.Message.Contains("must hold a, b, c, d, e"));
 
     [Test]
     public void A_job_with_noise_cannot_have_a_step_without_noise()
@@ -123,22 +101,6 @@ public sealed class OwnAnalysisTests : ActorTest
 
     private State AfterFirstSum() =>
         _run.Fold(_run.PlanRound(State.Empty, [.. Five]), new DecodedSum([0], 5, 5, Counts: [10, 890]));
-
-    private object Offer(State state, HospitalId[] cohort)
-    {
-        var cache = new ModelCaches();
-        cache.Open(_run.Job.Name).Add(state.Findings);
-        var security = ThrowawayConsortium.Of([.. Five]).SecurityOf(Five[0], new MemorySpool());
-        var site = new HospitalSite(Five[0], WithAges([20, 90]), security, Catalog.Create);
-        var id = new RoundId(_run.Job.Name, state.Sums + 1, 1);
-        var offer = new RoundProtocol.RoundOffered(id, Job, default, [.. cohort])
-        {
-            Findings = state.Findings.Hash,
-            Roster = security.Roster.HashKeys([.. cohort]),
-        };
-        Sys.ActorOf(HospitalAgent.Props(site, cache)).Tell(offer, TestActor);
-        return ExpectMsg<object>();
-    }
 
     private static Task<FinishedJob> RunAsync(CompiledJob job, params double[][] ages)
     {

@@ -5,6 +5,7 @@ using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;

@@ -19,10 +19,10 @@ public sealed class ProgramUpdateTests
         Needs.RequireProgram(Needs.Python, "python3-numpy");
         await using var federation = new SmallFederation();
         var hub = await federation.StartHub("");
-        await federation.Study.ProposeAsync();
         Install(federation, version: 1);
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital, DescribeTrainer(approved: 1));
+        await federation.Study.ProposeAndWaitAsync();
 
         Install(federation, version: 2);
         var refused = await RunAsync(federation, hub.Scheduler);

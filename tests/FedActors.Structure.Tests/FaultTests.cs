@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.SecureSum;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace FedActors.Structure.Tests;
@@ -26,16 +25,13 @@ public sealed class FaultTests
     public void Each_fault_says_what_happened_and_what_to_do() =>
         Assert.That(All.Where(fault => fault.Meaning.Length == 0 || fault.Remedy.Length == 0), Is.Empty);
 
-    // The numbers of secure sums follow from their AbortCode, so no code names most of them.
     [Test]
     public void Each_fault_is_used()
     {
         var code = Source.FindFiles("src", "*.cs").Concat(Source.FindFiles("src", "*.razor")).Select(File.ReadAllText);
         var used = code.SelectMany(text => Regex.Matches(text, @"Faults\.(\w+)")).Select(use => use.Groups[1].Value);
-        var ofSums = Enum.GetValues<AbortCode>().Select(code => code.ToFaultNumber().Value).ToHashSet();
 
-        Assert.That(All.Where(fault => !ofSums.Contains(fault.Number)).Select(fault => fault.Name).Except(used), Is.Empty);
-        Assert.That(ofSums, Is.SubsetOf(All.Select(fault => fault.Number)));
+        Assert.That(All.Select(fault => fault.Name).Except(used), Is.Empty);
     }
 
     [Test]

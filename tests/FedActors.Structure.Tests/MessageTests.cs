@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Akka.Actor;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
@@ -37,7 +36,7 @@ public sealed partial class MessageTests
         var messages = ListMessages(typeof(Fault).Assembly).Concat(typeof(SupervisionProtocol).GetNestedTypes())
             .Where(IsConcrete).ToList();
 
-        Assert.That(messages, Does.Contain(typeof(RoundProtocol.RoundOffered)));
+        Assert.That(messages, Does.Contain(typeof(RoundProtocol.Offered)));
         Assert.That(messages.SelectMany(FaultsOf), Is.Empty);
     }
 
@@ -50,9 +49,7 @@ public sealed partial class MessageTests
 
         var strangers = roots.Where(root => Reach(root, []).Any(type => !own.Contains(type.Assembly)));
 
-        // The hub still folds the sums. These messages carry a job's analysis or its result within the hub's process.
-        Assert.That(strangers.Select(type => type.Name), Is.EquivalentTo(
-            new[] { nameof(JobProtocol.StartJob), nameof(JobProtocol.JobFinished), "View", "JobView" }));
+        Assert.That(strangers, Is.Empty);
     }
 
     [TestCase(typeof(Bad.NotSealed), "not sealed")]

@@ -16,7 +16,7 @@ public sealed class ProjectTests
         ["Data"] = ["Analyses"],
         ["Reports"] = ["Analyses"],
         ["Runtime"] = ["Protocol"],
-        ["Hub"] = ["Core", "Runtime"],
+        ["Hub"] = ["Runtime"],
         ["Hospital"] = ["Core", "Runtime", "Data", "Reports"],
         ["Client"] = ["Runtime", "Data", "Reports"],
         ["Node"] = ["Hub", "Hospital", "PetabridgeCmd"],
@@ -50,7 +50,7 @@ public sealed class ProjectTests
     }
 
     // A lock file also lists the projects and packages that come through others.
-    [TestCase("src/FedActors.Hub", "^fedactors[.](analyses|data|reports)$")]
+    [TestCase("src/FedActors.Hub", "^fedactors[.](core|analyses|data|reports)$")]
     [TestCase("src/FedActors.Node", "^fedactors[.](client|simulation)$")]
     [TestCase("src/FedActors.Images", "^(akka|npgsql)")]
     [TestCase("tests/FedActors.Protocol.Tests", "^(akka|fedactors[.]core$)")]
@@ -59,7 +59,7 @@ public sealed class ProjectTests
     [TestCase("tests/FedActors.Data.Tests", "^akka")]
     [TestCase("tests/FedActors.Reports.Tests", "^akka")]
     [TestCase("tests/FedActors.Runtime.Tests", "^fedactors[.](core|hub|hospital|client)$")]
-    [TestCase("tests/FedActors.Hub.Tests", "^fedactors[.](analyses|hospital|client)$")]
+    [TestCase("tests/FedActors.Hub.Tests", "^fedactors[.](core|hospital|client)$")]
     [TestCase("tests/FedActors.Hospital.Tests", "^fedactors[.](hub|client)$")]
     [TestCase("tests/FedActors.Client.Tests", "^fedactors[.](hub|hospital)$")]
     public void A_project_does_not_build_what_it_does_not_need(string project, string forbidden)
@@ -74,11 +74,11 @@ public sealed class ProjectTests
     [TestCase("Protocol")]
     [TestCase("Core")]
     [TestCase("Analyses")]
-    public void A_pure_project_uses_only_the_base_library_and_MathNet(string project)
+    public void A_pure_project_uses_only_the_base_library_MathNet_and_BouncyCastle(string project)
     {
         var used = Assembly.Load($"FedActors.{project}").GetReferencedAssemblies().Select(assembly => assembly.Name);
 
-        Assert.That(used, Has.All.Match("^(System|MathNet|FedActors)"));
+        Assert.That(used, Has.All.Match("^(System|MathNet|BouncyCastle|FedActors)"));
     }
 
     // The SDK compiles the files in a project's folder by itself. So only other files need a Compile item.

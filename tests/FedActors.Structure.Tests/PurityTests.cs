@@ -15,7 +15,7 @@ public sealed class PurityTests
         .. File.ReadLines(Path.Combine(Checkout.Root, "src", "BannedSymbols.txt")).Select(line => line.Split(';')[0]),
     ];
 
-    [TestCase("Hub", "CoordinatorMachine SchedulerMachine SecureSumMachine SupervisorMachine")]
+    [TestCase("Hub", "AggregatorMachine CoordinatorMachine SchedulerMachine SupervisorMachine")]
     [TestCase("Hospital", "HospitalMachine")]
     public void A_machine_and_all_that_it_uses_have_no_actor_clock_or_disk(string project, string expected)
     {

@@ -46,25 +46,24 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         if (files.Find(hospital, file.Name) is not { } bytes)
             throw new HubException(
                 new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
-        await file.ReadAsync(new MemoryStream([.. bytes[file.Received..]]), bytes.Length, () => { }, stop);
+        await file.ReadAsync(new MemoryStream(bytes.Span[file.Received..].ToArray()), bytes.Length, () => { }, stop);
         return true;
     });
 
-    public Task SendAsync(
-        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-        CancellationToken stop) => CountAsync(async () =>
-    {
-        while (true)
+    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
+        CountAsync(async () =>
         {
-            using var body = new MemoryStream();
-            for (var next = from; next < total; next = from + body.Length)
-                body.Write((await pieceAt(next, stop)).Span);
-            body.Position = 0;
-            if (await files.TakeAsync(hospital, name, from, body, stop) is not { } next2 || next2 < 0)
-                return true;
-            from = next2;
-        }
-    });
+            for (var from = 0L; ;)
+            {
+                using var body = new MemoryStream();
+                while (from + body.Length < total)
+                    body.Write(pieceAt(from + body.Length).Span);
+                body.Position = 0;
+                if (await files.TakeAsync(hospital, name, from, body, stop) is not (>= 0 and var next))
+                    return true;
+                from = next;
+            }
+        });
 
     public void Dispose() { }
 

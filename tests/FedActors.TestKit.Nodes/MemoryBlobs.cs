@@ -14,12 +14,12 @@ public sealed class MemoryBlobs : ReceiveActor
     {
         Receive<BlobProtocol.Put>(put =>
         {
-            blobs[put.Name] = put.Bytes;
+            blobs[put.Name] = [.. put.Bytes.Span];
             Sender.Tell(new BlobProtocol.Stored(put.Name));
         });
         Receive<BlobProtocol.Get>(get => Sender.Tell(blobs.TryGetValue(get.Name, out var bytes)
             ? new BlobProtocol.Found(get.Name, bytes)
             : new BlobProtocol.Missing(get.Name)));
-        Receive<BlobProtocol.Remove>(remove => blobs.TryRemove(remove.Name, out _));
+        Receive<BlobProtocol.Prune>(_ => { });
     }
 }

@@ -4,8 +4,9 @@ using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Signing;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.Studies;
+using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
@@ -37,13 +38,18 @@ public sealed class OpenStudy(
     private const int UnplannedJobs = 1000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-    private static readonly ProgressLog Silent = new(_ => { }, TimeProvider.System);
+    public static ProgressLog Silent { get; } = new(_ => { }, TimeProvider.System);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, SignedJob> _trainings = [];
     private readonly HashSet<string> _dataFolders = [];
 
     public string Name => name;
+
+    public AnalysisFactory Analyses { get; set; } = AnalysisCatalog.BuiltIn.Create;
+
+    /// <summary>Whether one of the hospitals has the policy <c>without-noise = same-hospitals</c>.</summary>
+    public bool NeedsAll { get; set; }
 
     public SignedStudy Signed => field ??= Sign();
 
@@ -102,13 +108,33 @@ public sealed class OpenStudy(
     public Task ProposeAsync() => SendAsync(hub => OperatorClient.AskAsync<StudyDetails>(hub,
         new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options)), CancellationToken.None));
 
+    /// <summary>Proposes the study, and waits for a hospital's answer. Before that, a researcher's client signs a job
+    /// that needs all hospitals, which is not the job that <see cref="ApproveTraining"/> approves.</summary>
+    public async Task ProposeAndWaitAsync()
+    {
+        await ProposeAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        var request = new OperatorRequest.ShowStudy(name);
+        for (var needsAll = true; needsAll;)
+            await SendAsync(async hub =>
+                needsAll = (await OperatorClient.AskAsync<StudyDetails>(hub, request, patience.Token)).NeedsAll);
+    }
+
     /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>
     /// <exception cref="FaultException">The hub has refused the job, or the job has failed at once.</exception>
     public async Task SubmitAsync(string jobFile)
     {
         await ProposeAsync();
         ApproveTraining(jobFile);
-        await SendAsync(hub => new Researcher(hub, Silent).SubmitAsync(name, jobFile, CancellationToken.None));
+        var submission = Prepare(jobFile);
+        var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Job), StudyJson.Options),
+            jobFile, WithWeights: submission.Start is not null);
+        await SendAsync(async hub =>
+        {
+            var accepted = await OperatorClient.AskAsync<JobAccepted>(hub, request, default);
+            if (submission.Start is { } start && accepted.AwaitsWeights)
+                await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, Silent.FollowTransfer(""), default);
+        });
     }
 
     /// <summary>
@@ -120,15 +146,65 @@ public sealed class OpenStudy(
         return new(Sign(Compile(jobFile)), jobFile);
     }
 
+    /// <summary>A job's result as its researcher decrypts it; null if the job is not done.</summary>
+    public async Task<JobResult?> FetchResultAsync(string job)
+    {
+        JobResult? result = null;
+        await SendAsync(async hub =>
+        {
+            var jobs = await OperatorClient.AskAsync<JobListing>(hub, new OperatorRequest.ListJobs(), default);
+            if (jobs.Jobs.Any(one => one.Name == Qualify(job) && one.IsDone))
+                result = (await OperatorClient.FetchResultAsync(hub, Qualify(job), default)).Result;
+        });
+        return result;
+    }
+
+    /// <summary>A job as its researcher sees it, with the reasons that the hub cannot read.</summary>
+    public async Task<JobDetails> ShowAsync(string job)
+    {
+        JobDetails? details = null;
+        await SendAsync(async hub =>
+            details = await OperatorClient.AskAsync<JobDetails>(
+                hub, new OperatorRequest.ShowJob(Qualify(job)), default));
+        return details!;
+    }
+
+    /// <summary>A job's rounds, as its hospitals have described them in its result.</summary>
+    public async Task<ImmutableArray<RoundRecord>> FetchRoundsAsync(string job)
+    {
+        ImmutableArray<RoundRecord> rounds = [];
+        await SendAsync(async hub =>
+            rounds = (await OperatorClient.FetchResultAsync(hub, Qualify(job), default)).Outcome.Rounds);
+        return rounds;
+    }
+
+    /// <summary>Downloads and decrypts the weights of a job's result.</summary>
+    public async Task<GlobalModel> FetchWeightsAsync(string job)
+    {
+        var weights = GlobalModel.None;
+        await SendAsync(async hub =>
+        {
+            var result = await OperatorClient.FetchResultAsync(hub, Qualify(job), default);
+            var download = Silent.FollowTransfer("");
+            weights = result.OpenWeights(await OperatorClient.FetchModelAsync(hub, Qualify(job), download, default));
+        });
+        return weights;
+    }
+
     /// <summary>Signs any job, also one that no client would send.</summary>
     public SignedJob Sign(CompiledJob job)
     {
         using var person = office.Open(LocalFederation.Researcher);
-        return SignedJob.Sign(Signed.Hash, job, person.Name, person.SiteKey);
+        var outline = PaperStudy.DrawOutline(job, Analyses);
+        var needsAll = NeedsAll && !outline.HasNoise;
+        return new SignedJob(Signed.Hash, job, outline, needsAll, person.Name).SignedBy(person.SiteKey);
     }
 
     /// <summary>Reads a job's file for this study, as a researcher's client does.</summary>
-    public CompiledJob Compile(string jobFile) => JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan).Job;
+    public CompiledJob Compile(string jobFile) => Prepare(jobFile).Job;
+
+    private JobSubmission Prepare(string jobFile) =>
+        JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan, Signed.Hash);
 
     private void ApproveIfTraining(CompiledJob job)
     {

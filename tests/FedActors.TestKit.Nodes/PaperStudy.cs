@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Data;
 using FedActors.Data.Queries;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
@@ -53,21 +54,39 @@ public sealed class PaperStudy
     }
 
     /// <summary>Compiles and signs the text of a job file, as a researcher's client does.</summary>
-    public SchedulerProtocol.Submit Sign(string job) =>
-        Sign(JobSubmission.Prepare(JobFile.Of(job, "job.conf", []), Signed.Plan).Job);
+    public SchedulerProtocol.Submit Sign(string job, bool needsAll = false) =>
+        Sign(JobSubmission.Prepare(JobFile.Of(job, "job.conf", []), Signed.Plan).Job, needsAll: needsAll);
 
     /// <summary>Puts a job into the study, and signs it.</summary>
-    public SchedulerProtocol.Submit Sign(CompiledJob job) =>
-        new(SignedJob.Sign(Signed.Hash, job.Within(Signed.Plan.Name), Author, _key), "job.conf");
-
-    /// <summary>The message that starts a job at a coordinator, with the approval of all hospitals.</summary>
-    public JobProtocol.StartJob Start(CompiledJob job, AnalysisFactory analyses)
+    public SchedulerProtocol.Submit Sign(CompiledJob job, AnalysisFactory? analyses = null, bool needsAll = false)
     {
-        var signed = Sign(job).Job;
-        var hospitals = Signed.Plan.Hospitals;
-        var approval = new StudyProtocol.Answer(signed.Hash, Verdict.Approved);
+        job = job.Within(Signed.Plan.Name);
+        var outline = DrawOutline(job, analyses ?? AnalysisCatalog.BuiltIn.Create);
+        return new(new SignedJob(Signed.Hash, job, outline, needsAll, Author).SignedBy(_key), "job.conf");
+    }
+
+    /// <summary>What a hospital without a book of studies needs to take part in a training.</summary>
+    public Permit Allow(SmallJob job) => new(Signed, Sign(job.Compile(), Plans.OnlyTraining).Job, Snapshot: default);
+
+    /// <summary>What the scheduler tells a coordinator once all hospitals have approved a job.</summary>
+    public static JobProtocol.StartJob Start(Permit permit)
+    {
+        var hospitals = permit.Study.Plan.Hospitals;
+        var approval = new StudyProtocol.Answer(permit.Job.Hash, Verdict.Approved);
         var consent = new Consent(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
-        return new JobProtocol.StartJob(AnalysisRun.Open(signed.Job, analyses), hospitals, GlobalModel.None,
-            new JobProtocol.JobOrigin(Signed, signed), consent);
+        return new JobProtocol.StartJob(permit.Job, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
+    }
+
+    /// <summary>The outline that a client signs. A job that no client would send gets any outline.</summary>
+    public static JobOutline DrawOutline(CompiledJob job, AnalysisFactory analyses)
+    {
+        try
+        {
+            return AnalysisRun.Open(job, analyses).Outline;
+        }
+        catch (FaultException)
+        {
+            return new JobOutline("unknown", "off");
+        }
     }
 }

@@ -1,7 +1,6 @@
 using FedActors.Hospital.Agent;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 
@@ -15,7 +14,7 @@ public static class RealFormats
 
     public static (string Manifest, byte[] Bytes) WriteEvent(object @event)
     {
-        JournalSerializer journal = @event is MaskingEvent ? AtHospital : AtHub;
+        JournalSerializer journal = @event is LedgersWitnessed ? AtHospital : AtHub;
         return (journal.Manifest(@event), journal.ToBinary(@event));
     }
 
@@ -30,6 +29,4 @@ public static class RealFormats
 
     public static IWireMessage ReadMessage((string Manifest, byte[] Bytes) sent) =>
         WireSerializer.Read(sent.Manifest, sent.Bytes);
-
-    public static ISpool CreateSpool() => new MemorySpool();
 }

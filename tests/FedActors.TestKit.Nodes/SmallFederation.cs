@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Data;
-using System.Data.Common;
 using Akka.Actor;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -16,10 +15,8 @@ using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
-using Microsoft.Data.Sqlite;
 
 namespace FedActors.TestKit;
 
@@ -229,23 +226,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         return StartHospital(hospital, PrivacySection, heldOut);
     }
 
-    /// <summary>A job's result in the database of a hub of one node; null if there is none.</summary>
-    public JobResult? ReadResult(string job)
-    {
-        var plan = NodeFile.Read(Office.PathOf("hub", "node.conf"));
-        using DbConnection connection = plan.Storage.Postgresql is { } server
-            ? PostgresDatabase.Open(server).Connect()
-            : new SqliteConnection($"Data Source={Path.Combine(plan.Data, "state.db")};Mode=ReadOnly;Pooling=False");
-        if (connection.State != ConnectionState.Open)
-            connection.Open();
-        using var command = connection.CreateCommand();
-        command.CommandText =
-            "SELECT bytes FROM blobs JOIN models USING (sha256) WHERE journal = "
-                + $"'result-coordinator-{Study.Qualify(job)}'";
-        return command.ExecuteScalar() is byte[] bytes ? JobResult.Parse(bytes) : null;
-    }
+    /// <summary>A job's result; null unless the job is done. The hub must run.</summary>
+    public JobResult? ReadResult(string job) => Task.Run(() => Study.FetchResultAsync(job)).Result;
 
-    /// <summary>SHA-256 of the model that the hub has trained.</summary>
+    /// <summary>SHA-256 of the model that the federation has trained.</summary>
     public string? ResultOf(string job) => ReadResult(job)?.WeightsSha256;
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>

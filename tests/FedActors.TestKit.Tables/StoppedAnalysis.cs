@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 
@@ -18,10 +19,11 @@ public sealed class MadeUpStudy : IDisposable
         Roster = new Roster(HubKey.Public, Keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public)))
         {
             Federation = Digest.Of("federation"u8),
-            People = [new Person("ada", Role.Researcher, Researcher.Public)],
+            People = [new("ada", Role.Researcher, Researcher.Public) { Reader = ReaderKey.Sign(
+                Reader.Public, Researcher) }],
         };
         var study = SignedStudy.Sign(Roster.Federation, Plan(hospitals), "ada", Researcher);
-        Permit = new Permit(study, SignedJob.Sign(study.Hash, Job, "ada", Researcher), Digest.Of("rows"u8));
+        Permit = new Permit(study, Wrap(Job, study.Hash).SignedBy(Researcher), Digest.Of("rows"u8));
     }
 
     /// <summary>A job that no analysis can read.</summary>
@@ -31,6 +33,9 @@ public sealed class MadeUpStudy : IDisposable
     public SiteKey HubKey { get; }
 
     public SiteKey Researcher { get; }
+
+    /// <summary>The researcher's private key for results.</summary>
+    public HybridKey Reader { get; } = HybridKey.Draw(SecureRandomSource.Instance);
 
     public Dictionary<HospitalId, SiteKey> Keys { get; }
 
@@ -46,10 +51,18 @@ public sealed class MadeUpStudy : IDisposable
         "heparin", "Does heparin cause bleeding?", "EA4/123/26", new DateOnly(2099, 12, 31), ["ada"], hospitals,
         "stroke", ["age"], [Job], new PrivacyBudget(2, 1e-6));
 
+    /// <summary>A job without a signature, for tests that do not look at its outline.</summary>
+    public static SignedJob Wrap(CompiledJob job, Digest study = default, string author = "ada") =>
+        new(study, job, new JobOutline("test", "off"), NeedsAll: false, author);
+
     public ResultAnswer Sign(ResultClaim claim, HospitalId hospital, ResultVerdict verdict) =>
         new ResultAnswer(hospital, verdict, "", Link: default, Signature: default).Sign(claim, Keys[hospital]);
 
-    public void Dispose() => _all.ForEach(key => key.Dispose());
+    public void Dispose()
+    {
+        _all.ForEach(key => key.Dispose());
+        Reader.Dispose();
+    }
 
     private SiteKey CreateKey()
     {

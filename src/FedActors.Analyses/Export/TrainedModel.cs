@@ -6,7 +6,6 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;

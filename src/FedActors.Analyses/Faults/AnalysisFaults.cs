@@ -151,11 +151,6 @@ public static class AnalysisFaults
     /// <remedy>The warning names the cause. Say in your paper what is missing.</remedy>
     public static readonly FaultNumber EstimateMissing = new(4103, ExitCode.Done);
 
-    /// <summary>A warning in a result. The model was trained by gradient steps, or by a program, without noise. A few
-    /// such steps can carry every row of the patients.</summary>
-    /// <remedy>Protect the model like the patients' records. To publish a model, train it with noise.</remedy>
-    public static readonly FaultNumber ModelHoldsRows = new(4104, ExitCode.Done);
-
     /// <summary>A warning in a result. Some hospitals took part, but gave no patient that the job could use. The
     /// warning names the column or the filter.</summary>
     /// <remedy>Report the smaller number of hospitals. To include the others, leave the column out, or let them correct

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 

@@ -64,6 +64,21 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
         && !input.MissingCodes.Except(asked.MissingCodes).Any()
         && !input.Values.Except(asked.Values).Any();
 
+    /// <summary>The same columns and values, without any number that sums have decided.</summary>
+    public Preparation WithoutNumbers()
+    {
+        var inputs = Inputs.Select(input => input with
+        {
+            Centre = input.Centre is null ? null : 0,
+            Scale = input.Scale is null ? null : 1,
+            Fill = 0,
+            Shares = [],
+        });
+        var isScaled = Target.Scale is not null;
+        var target = Target with { Centre = isScaled ? 0 : null, Scale = isScaled ? 1 : null, Share = null };
+        return new Preparation([.. inputs], target);
+    }
+
     /// <summary>Reads what <see cref="WriteInputs"/> and <see cref="WriteTarget"/> have written.</summary>
     /// <exception cref="JsonException">The JSON has another form.</exception>
     public static Preparation Read(JsonNode? inputs, JsonNode? target)

@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Models;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using FedActors.Analyses.Models;
 using FedActors.Core.Results;
-using FedActors.Protocol.Messages;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Scoring;
 

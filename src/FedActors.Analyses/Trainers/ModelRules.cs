@@ -3,7 +3,6 @@ using FedActors.Analyses.Faults;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

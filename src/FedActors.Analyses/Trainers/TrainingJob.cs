@@ -161,7 +161,19 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     }
 
     /// <inheritdoc/>
-    public bool CanStartFrom(IJobModel earlier) => earlier is TrainingJob job && job.Model.HasWeightsOf(Model);
+    public string? Inherit(JobResult earlier)
+    {
+        if (earlier is not { WeightsSha256: not null, Model: { } description })
+            return null;
+        var trained = ModelJson.Read(description);
+        if (IsDecided)
+            return trained.HasWeightsOf(Model) ? "" : null;
+
+        // Weights fit only the inputs that they were trained on.
+        var fits = trained.Preparation.Completes(Model.Preparation)
+            && trained.HasWeightsOf(Model.With(trained.Preparation));
+        return fits ? ModelJson.Describe(trained).ToJsonString() : null;
+    }
 
     // Does not print all properties, because the layout of an untrusted job can be too large.
     public override string ToString() => $"{Job}";

@@ -37,7 +37,6 @@ public static class PlanRules
             yield return Conflict(Key,
                 $"newton needs second derivatives, which {EnumText.Of(job.Model.Kind)} does not support.",
                 "Use fedavg, or choose another model.");
-        // No signature covers the inputs of an earlier model. A hub could choose them so that one patient outweighs all.
         if (job.IsExactFit && (job.Job.Terms.StartFrom is not null || job.Job.Terms.Weights is not null))
             yield return Conflict("start-from", "newton finds the exact fit, and starts from no earlier model.",
                 "Remove it, or set training.algorithm = fedavg.");

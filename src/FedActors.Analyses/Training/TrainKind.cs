@@ -1,11 +1,9 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Evaluation;
-using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
-using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 
@@ -56,7 +54,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         else
             yield return new TrainingRounds(job, inputs.JobIn);
         if (job.TrainsWithoutNoise)
-            yield return new Publication(new Disclosure(0), (_, result) => WarnOfRows(result));
+            yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, inputs.JobIn);
 
@@ -79,13 +77,5 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             yield return new EvaluateModel(jobIn);
         if (hasOwnMetrics)
             yield return new EvaluateOwnMetrics(jobIn);
-    }
-
-    // This warning comes before all others.
-    private static JobResult WarnOfRows(JobResult result)
-    {
-        var warning = new JobResult.Warning(AnalysisFaults.ModelHoldsRows.Code(), $"{Disclosure.RowsWarning} It was "
-            + "trained by gradient steps without noise. Give it only to people who may see the patients' data.");
-        return result with { Warnings = result.Warnings.Insert(0, warning) };
     }
 }

@@ -9,7 +9,6 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Training;

@@ -4,7 +4,6 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 
@@ -68,7 +67,6 @@ internal static class TrainingBinder
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
-    // The hub passes them on, and no signature covers them.
     private static TrainingJob Inherit(TrainingJob job)
     {
         var inherited = job.Job.Start.Inherited;
@@ -80,7 +78,7 @@ internal static class TrainingBinder
         }
 
         if (job.IsDecided)
-            throw RefuseStart("The hub has added inputs, but the job has decided its own.");
+            throw RefuseStart("The job has inherited inputs, but has decided its own.");
         var earlier = ReadInherited(inherited);
         if (!earlier.IsDecided || !earlier.Completes(job.Model.Preparation))
             throw RefuseStart("The inputs of the earlier model are not those that the job asks for.");

@@ -11,9 +11,9 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Training;
 

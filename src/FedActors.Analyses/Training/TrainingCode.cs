@@ -3,7 +3,6 @@ using FedActors.Analyses.Faults;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Analyses.Training;
 

@@ -65,9 +65,8 @@ public static class TrainingFaults
     /// <c>hocon/policy.conf</c>.</remedy>
     public static readonly FaultNumber UpdateAgainstPolicy = new(6040, ExitCode.Refused);
 
-    /// <summary>The hub sent a model with weights that are not finite or are beyond 1,000,000,000. The hospital did not
-    /// train on it. A correct hub ends such a job with FA-4004 before it sends the model.</summary>
-    /// <remedy>If the job starts from an earlier model (<c>start-from</c>), check that model's weights. Otherwise ask
-    /// the hub's operator to check the software and the stored data.</remedy>
+    /// <summary>The model has weights that are not finite or are beyond 1,000,000,000. The hospital did not train on
+    /// it.</summary>
+    /// <remedy>Check the weights that the job starts from.</remedy>
     public static readonly FaultNumber ModelOutOfBounds = new(6041, ExitCode.Failed);
 }

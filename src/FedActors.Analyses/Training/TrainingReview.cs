@@ -6,7 +6,6 @@ using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Training;
 

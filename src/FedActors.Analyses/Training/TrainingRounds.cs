@@ -8,7 +8,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Analyses.Training;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;

@@ -34,7 +34,9 @@ public sealed record ValidateSettings
 public sealed record FinishedModelSettings
 {
     /// <summary>The key <c>model</c> of the training's result, as JSON; null if the job tests an expression. Hospitals
-    /// accept it only if they know the <see cref="ModelHash"/> of this description with these weights.</summary>
+    /// accept it only if they know the <see cref="ModelHash"/> of this description with these weights. If the job names
+    /// an earlier job of its study, the description has no numbers. Hospitals take those from their own files.
+    /// </summary>
     public string? Description { get; init; }
 
     [Setting("For the model of a program: SHA-256 of the program's files. 'fedactors job submit' fills it in from "

@@ -7,32 +7,32 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Validation;
 
 /// <summary>The model of a finished training. FedActors applies it, or the hospital's own program does.</summary>
-internal sealed class ValidatedModel : IValidated
+internal sealed class ValidatedModel : IValidated, IHeir
 {
     private const string Key = "model.from";
 
     private readonly TrainingJob _job;
     private readonly Preparation _preparation;
     private readonly DataDictionary _dictionary;
-    private readonly Digest _hash;
+    private readonly string _identity;
 
     public ValidatedModel(ValidateSettings settings, JobContext job)
     {
         _job = ReadJob(settings, job);
         _preparation = _job.Model.Preparation;
         _dictionary = new DataDictionary(job.Dictionary);
-        _hash = _job.Identify(job.Terms.Weights ?? throw RefuseDamage());
+        _identity = job.StartWeights is { } weights
+            ? $"SHA-256 {_job.Identify(weights)}"
+            : $"that of job {job.Terms.StartFrom ?? throw RefuseDamage()}";
         SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
         if (settings.Prediction is not null)
             throw SettingFault.Forbid("prediction", "the model predicts");
@@ -54,15 +54,28 @@ internal sealed class ValidatedModel : IValidated
 
     public IJobModel Model => _job;
 
+    public IHeir Heir => this;
+
     public Disclosure Limits => _job.Disclose(mostRounds: 0) with
     {
         Columns = ReachedColumns.List(_job.Inputs),
-        Work = [$"tests a finished model ({NameKind()})", $"Model: SHA-256 {_hash}"],
+        Work = [$"tests a finished model ({NameKind()})", $"Model: {_identity}"],
     };
 
     private TargetPlan Target => _preparation.Target;
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
+
+    // The signed job describes the model without its numbers.
+    public string? Inherit(JobResult earlier)
+    {
+        if (earlier is not { WeightsSha256: not null, Model: { } description })
+            return null;
+        var trained = ModelJson.Read(description);
+        var isSame = trained.Trainer == _job.Model.Trainer
+            && trained.With(trained.Preparation.WithoutNumbers()).HasWeightsOf(_job.Model);
+        return isSame ? description.ToJsonString() : null;
+    }
 
     // The same rows as Records.Usable leaves to a trainer.
     public void AddTo(Selection selection)
@@ -90,7 +103,7 @@ internal sealed class ValidatedModel : IValidated
             result = result.Warn(AnalysisFaults.InputsChanged,
                 $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
-        return result.Explain($"We tested a finished model ({NameKind()}, SHA-256 {_hash}) without "
+        return result.Explain($"We tested a finished model ({NameKind()}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
             + "the figures are too good.");
     }
@@ -107,14 +120,14 @@ internal sealed class ValidatedModel : IValidated
             Metrics = test.Metrics,
             HeldOut = 0,
         };
-        return new TrainingJob(job, ReadModel(settings.Model), TrainingPlan.None, evaluation);
+        return new TrainingJob(job, ReadModel(settings.Model, job.Start), TrainingPlan.None, evaluation);
     }
 
-    private static ModelPlan ReadModel(FinishedModelSettings settings)
+    private static ModelPlan ReadModel(FinishedModelSettings settings, JobStart start)
     {
         try
         {
-            var model = ModelJson.Parse(settings.Description!);
+            var model = ModelJson.Parse(start.Inherited.Length > 0 ? start.Inherited : settings.Description!);
             if (!model.IsDecided)
                 throw RefuseDamage();
             return model with { Program = settings.Sha256, Settings = settings.Settings };

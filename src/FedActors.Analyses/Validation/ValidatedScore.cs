@@ -17,16 +17,18 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Validation;
 
 /// <summary>A prediction that is an expression, such as a published score.</summary>
-internal sealed class ValidatedScore : IValidated
+internal sealed class ValidatedScore : IValidated, IHeir
 {
     private readonly JobContext _job;
     private readonly Expression _target;
     private readonly Expression _prediction;
+    private readonly ImmutableArray<ColumnMeaning> _columns;
 
     public ValidatedScore(ValidateSettings settings, JobContext job)
     {
         _job = job;
-        if (settings.Prediction is not { } prediction)
+        _columns = settings.PredictionColumns;
+        if (ChoosePrediction(settings, job) is not { } prediction)
             throw SettingFault.Refuse(InputFaults.MissingKey, "prediction", "Nothing says what to validate.",
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
         if (settings.Target is not { } target)
@@ -48,14 +50,24 @@ internal sealed class ValidatedScore : IValidated
 
     public TrainingJob? Finished => null;
 
+    public IHeir Heir => this;
+
     public OutcomeKind Outcome => _target is { Kind: ValueKind.Number, Column: not { Minimum: 0, Maximum: 1, Step: 1 } }
         ? OutcomeKind.Real
         : OutcomeKind.Binary;
 
     public Disclosure Limits => new(MostRounds: 0)
     {
-        Work = ["tests a prediction", $"Target: {_target.Name}", $"Prediction: {_prediction.Name}"],
+        Work = ["tests a prediction", $"Target: {_target.Name}", $"Prediction: {NamePrediction()}"],
     };
+
+    public string? Inherit(JobResult earlier)
+    {
+        var declared = _columns.Select(column => column.Name).ToHashSet();
+        return earlier.Score is { } score && score.Columns.All(column => declared.Contains(column.Name))
+            ? score.Prediction
+            : null;
+    }
 
     public void AddTo(Selection selection)
     {
@@ -89,6 +101,20 @@ internal sealed class ValidatedScore : IValidated
             $"We tested a fixed prediction of {target}, without refitting it: {_prediction.Name}. If the prediction "
             + "was derived from these patients, the figures are too good.");
     }
+
+    // Before a hospital has added the earlier job's score, a stand-in reaches the same columns.
+    private static string? ChoosePrediction(ValidateSettings settings, JobContext job)
+    {
+        if (job.Terms.StartFrom is null || settings.PredictionColumns.IsEmpty)
+            return settings.Prediction;
+        if (job.Start.Inherited.Length > 0)
+            return job.Start.Inherited;
+        var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
+        return $"plogis({string.Join(" + ", terms)})";
+    }
+
+    private string NamePrediction() =>
+        _job.Terms.StartFrom is { } earlier ? $"the score of job {earlier}" : _prediction.Name;
 
     // An undeclared column is no fault here, because the job may name another target.
     private static void RequireSameMeaning(ImmutableArray<ColumnMeaning> meanings, DataDictionary dictionary)

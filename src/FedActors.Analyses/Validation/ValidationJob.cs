@@ -28,7 +28,8 @@ internal sealed class ValidationJob
     /// <exception cref="FaultException">The job's settings have a fault.</exception>
     public ValidationJob(ValidateSettings settings, JobContext job)
     {
-        if (job.Terms.StartFrom is not null)
+        // A client turns model.from into start-from, if it names a job of the same study.
+        if (job.Terms.StartFrom is not null && (settings.Prediction is not null || job.Terms.Weights is not null))
             throw SettingFault.Forbid("start-from", "a validation trains no model");
 
         _job = job;

@@ -1,4 +1,5 @@
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
@@ -27,12 +28,16 @@ public sealed class HubEndpoint : IDisposable
         Address = address;
         Person = person;
         _clock = clock;
+        Opener = person?.Role == Role.Researcher ? new ReplyOpener(this) : null;
     }
 
     public Uri Address { get; }
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
     public MemberIdentity? Person { get; }
+
+    /// <summary>Null unless the person is a researcher.</summary>
+    internal ReplyOpener? Opener { get; }
 
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null

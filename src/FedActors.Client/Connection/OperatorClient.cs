@@ -1,10 +1,13 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
-using FedActors.Core.Results;
+using FedActors.Client.Sealed;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
@@ -20,9 +23,39 @@ public static class OperatorClient
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
-    /// <summary>Runs a command at a node and returns its answers one by one.</summary>
+    /// <summary>Runs a command at a node and returns its answers one by one. For a researcher, this adds what the
+    /// hospitals have encrypted to her.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> RunAsync(
+        OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        if (request is OperatorRequest.ExportJob export)
+        {
+            yield return Show(await FetchResultAsync(node, export.Name, cancel), export);
+            yield break;
+        }
+        await foreach (var reply in ExchangeAsync(request, node, cancel))
+            yield return node.Opener is { } opener ? await opener.CompleteAsync(reply, cancel) : reply;
+    }
+
+    private static OperatorReply Show(OpenResult opened, OperatorRequest.ExportJob request)
+    {
+        opened.RequireResult();
+        var evidence = opened.Evidence;
+        var result = new ExportedResult(opened.Outcome.Result!);
+        if (!request.Signatures)
+            return evidence.FindDispute() is { } dispute
+                ? throw new FaultException(dispute)
+                : new OperatorReply(result, result.ToJson().GetRawText());
+
+        var job = evidence.Claim.Job.Job.Terms.FullName;
+        var document = new JobSignatures(job, Encoding.UTF8.GetString(result.Json), new SignatureFile(evidence));
+        var lines = evidence.Answers.Select(answer =>
+            PeerText.Safe($"{answer.Hospital} {ResultAnswer.Describe(answer.Verdict)}. {answer.Detail}".TrimEnd()));
+        return new OperatorReply(document, string.Join('\n', lines));
+    }
+
+    private static async IAsyncEnumerable<OperatorReply> ExchangeAsync(
         OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
     {
         var command = OperatorPalette.Find(request);
@@ -79,12 +112,18 @@ public static class OperatorClient
     public static IAsyncEnumerable<OperatorReply> WatchAsync(HubEndpoint node, string job, CancellationToken cancel) =>
         RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
 
-    /// <summary>Fetches a job's result, without its weights.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or the job has no result.</exception>
-    public static async Task<JobResult> FetchResultAsync(HubEndpoint node, string job, CancellationToken cancel)
+    /// <summary>Fetches, decrypts and checks a job's result, without its weights.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or has no genuine result of the job.</exception>
+    public static async Task<OpenResult> FetchResultAsync(HubEndpoint node, string job, CancellationToken cancel)
     {
-        var exported = await AskAsync<ExportedResult>(node, new OperatorRequest.ExportJob(job), cancel);
-        return JobResult.Parse(exported.Json);
+        if (node.Opener?.FindResult(job) is { } known)
+            return known;
+        await foreach (var reply in ExchangeAsync(new OperatorRequest.ExportJob(job), node, cancel))
+        {
+            if (reply.Document is SealedExport export)
+                return OpenResult.Open(export, job, node.RequirePerson());
+        }
+        throw Unreachable(node, NotAnEndpoint);
     }
 
     /// <summary>Uploads the weights that a submitted job waits for.</summary>
@@ -100,9 +139,9 @@ public static class OperatorClient
         await ThrowIfFailedAsync(node, response, cancel);
     }
 
-    /// <summary>Downloads a job's newest model with its result.</summary>
+    /// <summary>Downloads the encrypted weights of a job's result.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
-    public static async Task<ExportedModel> FetchModelAsync(
+    public static async Task<ByteString> FetchModelAsync(
         HubEndpoint node, string job, TransferProgress progress, CancellationToken cancel)
     {
         using var http = node.CreateClient();
@@ -114,14 +153,7 @@ public static class OperatorClient
             throw Unreachable(node, NotAnEndpoint);
         var file = await ReachAsync(node, () => WhileAliveAsync(
             ReadAsync(response.Content, (int)length, progress, cancel), node, isChange: false, cancel));
-        try
-        {
-            return ExportedModel.Read(new MemoryStream(file, writable: false));
-        }
-        catch (FormatException)
-        {
-            throw Unreachable(node, NotAnEndpoint);
-        }
+        return ByteString.Own(file);
     }
 
     private static async Task<byte[]> ReadAsync(

@@ -100,9 +100,13 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
 
     private async Task<IResult> ShowJobAsync(Visit visit, string job, int? until)
     {
-        var jobs = ListJobsAsync(visit);
         var grid = await hub.AskAsync<RoundGrid>(new ShowGrid(until, job), visit.Cancel);
-        var model = new JobPage.Model((await jobs).First(one => one.Name == grid.Job), grid)
+
+        // Only 'job show' has the reasons that researchers alone can read.
+        var status = hub.Allows<ShowJob>()
+            ? await hub.AskAsync<JobDetails>(new ShowJob(grid.Job), visit.Cancel)
+            : (await ListJobsAsync(visit)).First(one => one.Name == grid.Job);
+        var model = new JobPage.Model(status, grid)
         {
             MayExport = hub.Allows<ExportJob>(),
             MayPause = hub.Allows<PauseJob>(),
@@ -114,7 +118,7 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
     private async Task<IResult> ShowReportAsync(Visit visit, string job)
     {
         var result = await hub.UseAsync(node => OperatorClient.FetchResultAsync(node, job, visit.Cancel), visit.Cancel);
-        return visit.ShowReport(result);
+        return visit.ShowReport(result.RequireResult());
     }
 
     // The archive holds exactly what 'job export --out' writes.

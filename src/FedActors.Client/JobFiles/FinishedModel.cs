@@ -3,24 +3,32 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Validation;
-using FedActors.Core.Faults;
+using FedActors.Client.Results;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 
 /// <summary>What <c>job.model.from</c> names: the folder with the result of a regression, or of a training. No node
-/// reads that folder, so the job's settings get its content.</summary>
+/// reads that folder, so the job's settings get its content. A result of the job's own study is only named.</summary>
 internal sealed class FinishedModel
 {
     public const string Key = "from";
 
     private readonly JobResult _result;
 
-    private FinishedModel(JobResult result) => _result = result;
+    private readonly SignedJob? _origin;
+
+    private FinishedModel(JobResult result, SignedJob? origin)
+    {
+        _result = result;
+        _origin = origin;
+    }
 
     /// <summary>Null for a regression.</summary>
     public GlobalModel? Weights { get; private init; }
@@ -61,11 +69,36 @@ internal sealed class FinishedModel
         };
     }
 
+    /// <summary>The job without this model's numbers, if the hospitals have them. Else null.</summary>
+    /// <param name="study">As <see cref="SignedStudy.Hash"/>, of the job's study.</param>
+    internal JobContext? Conceal(JobContext job, Digest study)
+    {
+        if (_origin is null || _origin.Study != study)
+            return null;
+        var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
+        if (Model is { } model)
+        {
+            var outline = ModelJson.Describe(model.With(model.Preparation.WithoutNumbers()));
+            own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
+        }
+        var terms = job.Terms with { StartFrom = _origin.Job.Terms.Name, Weights = null };
+        return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
+    }
+
+    // Null for a simulation's result, and for a folder whose result is not the signed one.
+    private static SignedJob? ReadOrigin(string folder)
+    {
+        if (!File.Exists(Path.Combine(folder, SignatureFile.Name)))
+            return null;
+        var claim = new SignedFolder(folder).ReadSignatures().Evidence.Claim;
+        return claim.Result == Digest.Of(File.ReadAllBytes(Path.Combine(folder, "result.json"))) ? claim.Job : null;
+    }
+
     private static FinishedModel ReadFolder(HoconReader model, string folder)
     {
         var result = JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
         if (result.Score is not null)
-            return new FinishedModel(result);
+            return new FinishedModel(result, ReadOrigin(folder));
         if (result.Model is not { } description)
             throw Refuse(model, "The result has no model that predicts for other patients.",
                 "Name a training, or a regression that has converged and has neither strata nor family = cox.");
@@ -77,7 +110,7 @@ internal sealed class FinishedModel
         if ($"{ModelHash.Of(trained, weights.Hash)}" != result.ModelSha256)
             throw Refuse(model, "The model does not have the SHA-256 that result.json names. Its description or "
                 + "model.safetensors was changed.", "Export the result again.");
-        return new FinishedModel(result) { Weights = weights, Model = trained };
+        return new FinishedModel(result, ReadOrigin(folder)) { Weights = weights, Model = trained };
     }
 
     private static bool IsDamage(Exception e) => e is JsonException or FormatException or NullReferenceException

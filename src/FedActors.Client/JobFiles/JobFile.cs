@@ -10,6 +10,7 @@ using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Data.Sections;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 
@@ -50,6 +51,9 @@ public sealed class JobFile
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
     public ModelPlan? FinishedModel => _reader.Own.Finished?.Model;
 
+    /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
+    internal FinishedModel? Finished => _reader.Own.Finished;
+
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
 
@@ -71,6 +75,19 @@ public sealed class JobFile
         var text = HoconStructure.ReadFile(
             path, ClientFaults.JobFileMissing, "Check that this user may read the file.");
         return Of(text, path, overrides, catalog);
+    }
+
+    /// <summary>The job that <c>model.from</c> names; null if it names a folder, or if the file has no such key.
+    /// </summary>
+    public static string? FindTestedJob(string path)
+    {
+        if (!File.Exists(path))
+            return null;
+        var text = HoconStructure.ReadFile(
+            path, ClientFaults.JobFileMissing, "Check that this user may read the file.");
+        var name = new JobText(text, path, []).Peek("model.from");
+        var folder = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(path) ?? "", name);
+        return HospitalId.IsPlain(name) && !Directory.Exists(folder) ? name : null;
     }
 
     /// <summary>As <see cref="Open"/>, for a text. Its files lie beside <paramref name="path"/>.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
-using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Data.Sections;

@@ -1,6 +1,6 @@
-using FedActors.Core.Faults;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.JobFiles;
@@ -9,9 +9,13 @@ namespace FedActors.Client.JobFiles;
 /// <param name="Start">The weights that follow the job to the hub; null if the job brings none.</param>
 public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
 {
+    /// <summary>Whether the job spells out a finished model or its start weights. The hub can read them.</summary>
+    public bool ShowsModel { get; private init; }
+
     /// <summary>Puts a job into a study. The job reads the study's dataset, unless it names another.</summary>
     /// <exception cref="FaultException">No hub would accept the job, or a file cannot be read.</exception>
-    public static JobSubmission Prepare(JobFile file, StudyPlan study)
+    /// <param name="signed">The study's hash; default before it is signed.</param>
+    public static JobSubmission Prepare(JobFile file, StudyPlan study, Digest signed = default)
     {
         var faults = file.Faults.ToList();
         var program = file.ReadTrainer(faults);
@@ -26,6 +30,9 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
         if (job.Settings.Dataset.Length == 0)
             job = job with { Settings = job.Settings with { Dataset = study.Dataset } };
         job = job with { Terms = job.Terms with { Study = study.Name } };
-        return new JobSubmission(file.Check(job).Compiled, file.Start);
+        var compiled = file.Check(job).Compiled;
+        if (file.Finished?.Conceal(job, signed) is { } named)
+            return new JobSubmission(file.Check(named).Compiled, Start: null);
+        return new JobSubmission(compiled, file.Start) { ShowsModel = file.Finished is not null };
     }
 }

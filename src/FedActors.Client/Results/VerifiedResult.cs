@@ -35,7 +35,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 "The file holds an answer without a signature.", where, "Export the job again."));
         var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
-        var fault = evidence.FindForgery(members.Roster, person => ListFormerKeys(members.List, person))
+        var fault = evidence.FindForgery(members.Roster, members.ListFormerKeys)
             ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
         if (fault is not null)
             throw new FaultException(fault with { Where = where });
@@ -67,8 +67,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         Study = new { Study.Plan.Name, Study.Plan.Purpose, Study.Plan.Ethics, Study.Author, Hash = $"{Study.Hash}" },
         Files.Result.Job,
         AskedBy = Evidence.Claim.Job.Author,
-        Computed = Name(Signed.Where(HasComputed)),
-        TookPart = Name(Signed.Where(answer => !HasComputed(answer))),
+        Computed = Name(Signed),
         Missing,
         ResultSha256 = $"{Evidence.Claim.Result}",
         Files = new { Files.Matching, Files.Absent, NotCovered = Files.Others },
@@ -81,10 +80,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
     private IEnumerable<string> ListLines()
     {
         var issued = Members.Issued.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-        yield return Signed.Any(HasComputed)
-            ? "The result is verified. Hospitals that computed it: "
-                + $"{Signed.Count(HasComputed)} of {Study.Plan.Hospitals.Length}."
-            : "The signatures are verified. They attest only participation, not the figures.";
+        yield return "The result is verified. Hospitals that computed it: "
+            + $"{Signed.Length} of {Study.Plan.Hospitals.Length}.";
         yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
         yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}";
         yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
@@ -107,22 +104,17 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
 
     private IEnumerable<string> ListLimits()
     {
-        yield return "This does not prove that the hub added honestly. Hospitals cannot check the hub's sums.";
+        foreach (var warning in Files.Result.Warnings.Where(warning => warning.Code == JobFaults.JobNotDone.Code()))
+            yield return warning.Text;
+        yield return "The signers have checked each of the hub's sums. Nobody can check a hospital's own data.";
         if (!Missing.IsEmpty)
             yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
-        if (!Signed.Any(HasComputed))
-            yield return "No signer has followed the last round, so only the hub computed the figures.";
         yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
         foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
             yield return $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office "
                 + "vouches for the new key. Ask this hospital whether it has signed.";
     }
 
-    private static bool HasComputed(ResultAnswer answer) => answer.Verdict == ResultVerdict.Computed;
-
     private static IEnumerable<string> Name(IEnumerable<ResultAnswer> answers) =>
         answers.Select(answer => $"{answer.Hospital}");
-
-    private static IEnumerable<SitePublicKey> ListFormerKeys(MembersList members, string person) =>
-        members.Revoked.Where(revoked => revoked.Name == person).Select(revoked => Certificates.ParseKey(revoked.Key));
 }

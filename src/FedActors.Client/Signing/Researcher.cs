@@ -1,7 +1,9 @@
 using System.Text.Json;
+using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
+using FedActors.Client.Results;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
@@ -29,6 +31,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     {
         var plan = StudyFile.Read(file);
         var study = SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey);
+        CheckPlanned(study);
         return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
     }
 
@@ -39,12 +42,14 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     public async Task<(JobAccepted Document, string Text)> SubmitAsync(
         string study, string path, CancellationToken cancel)
     {
-        var signedStudy = await FetchStudyAsync(study, cancel);
-        var file = JobFile.Open(path, []);
+        var shown = await FetchStudyAsync(study, cancel);
+        var file = await OpenJobAsync(path, study, cancel);
         if (file.QueryNotice is { } notice)
             progress.Note(notice);
-        var submission = JobSubmission.Prepare(file, signedStudy.Plan);
-        var job = SignedJob.Sign(signedStudy.Hash, submission.Job, _person.Name, _person.SiteKey);
+        var submission = JobSubmission.Prepare(file, shown.Signed.Plan, shown.Signed.Hash);
+        if (submission.ShowsModel)
+            progress.Note("The job brings a model from this machine. The hub can read it.");
+        var job = Sign(submission.Job, shown, path);
         var request = new OperatorRequest.SubmitJob(
             JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null);
         var (accepted, message) = await OperatorClient.AnswerAsync<JobAccepted>(hub, request, cancel);
@@ -74,6 +79,52 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             return;
         throw new FaultException(end.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
             $"Job '{end.Name}' has {end.Stage}: {end.Reason}", "", "'fedactors job show' says more."));
+    }
+
+    // The hub cannot read a job. So this program finds its faults before any officer sees it.
+    private static void CheckPlanned(SignedStudy study)
+    {
+        var planned = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadPlanned(study);
+        foreach (var job in planned.Known)
+        {
+            if (job.Run.FindFaults(study.Plan.Hospitals, $"job {job.Job.ShortName}") is [_, ..] faults)
+                throw new FaultException(faults);
+        }
+    }
+
+    private SignedJob Sign(CompiledJob job, StudyDetails study, string path)
+    {
+        var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
+        if (run.FindFaults([.. study.Signed.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
+            throw new FaultException(faults);
+
+        // A job that is submitted again must stay the same. Each hospital checks this term against its own policy.
+        var earlier = study.Jobs.FirstOrDefault(known => known.Name == job.Terms.FullName);
+        var needsAll = !run.Job.HasNoise && (earlier?.NeedsAll ?? study.NeedsAll);
+        return new SignedJob(study.Signed.Hash, job, run.Outline, needsAll, _person.Name).SignedBy(_person.SiteKey);
+    }
+
+    // If model.from names a job of the study instead of a folder, the checks need that job's result.
+    private async Task<JobFile> OpenJobAsync(string path, string study, CancellationToken cancel)
+    {
+        if (JobFile.FindTestedJob(path) is not { } earlier)
+            return JobFile.Open(path, []);
+        var folder = Directory.CreateTempSubdirectory("fedactors-model-").FullName;
+        try
+        {
+            await ResultExport.ExportAsync(hub, $"{study}.{earlier}", folder, progress with { Say = _ => { } }, cancel);
+            return JobFile.Open(path, [new("job.model.from", JsonSerializer.Serialize(folder))]);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)
+        {
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
+                $"'{earlier}' is neither a folder beside the job file nor a job of the study.",
+                $"{path}: job.model.from", "Name a job that is done, or the folder of a result."));
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
     }
 
     // Returns the job's status at its end.
@@ -107,11 +158,11 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     }
 
     // The study's hash is computed on this machine. So the hub cannot get a job signed for another study.
-    private async Task<SignedStudy> FetchStudyAsync(string name, CancellationToken cancel)
+    private async Task<StudyDetails> FetchStudyAsync(string name, CancellationToken cancel)
     {
         var shown = await OperatorClient.AskAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancel);
         if (shown.Signed.Plan.Name == name)
-            return shown.Signed;
+            return shown;
         throw new FaultException(new Fault(
             JobFaults.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Core.Dictionaries;
 
 /// <summary>A name of columns or tensors in which <c>*</c> stands for any text. Names and patterns can come from an
@@ -5,7 +7,7 @@ namespace FedActors.Core.Dictionaries;
 public sealed class NamePattern(string text)
 {
     /// <summary>The most characters in a name or a pattern.</summary>
-    public const int Longest = 200;
+    public const int Longest = StudyRules.LongestColumn;
 
     /// <summary>The most patterns in one list.</summary>
     public const int MostPatterns = 100;

@@ -7,7 +7,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.Noise;
 
@@ -110,14 +110,13 @@ public sealed class StepNoise(PrivacyPlan privacy, int dimension, int weightCap)
             RingBits!.Value, hospitals, cap, range: 1, dimension, mostScaleBits: NoisyGrid.BitsFor(Multiplier));
     }
 
-    /// <summary>The noise as a secure session names it.</summary>
-    public NoiseSpec Specify(int hospitals)
+    /// <summary>Writes the noise into the view of an attempt. So all noise in one sum belongs to one plan.</summary>
+    public CanonicalWriter WriteTo(CanonicalWriter writer, int hospitals)
     {
-        // If every vector has its own noise, two sums may differ by one hospital. The hospital has charged both.
-        if (!privacy.IsDistributed)
-            return new NoiseSpec(NoiseKind.Inside, 0, 0);
-        var sigma = ChooseGrid(hospitals).ShareSigma;
-        return new NoiseSpec(NoiseKind.DiscreteGaussian, sigma, privacy.HonestSharesOf(hospitals));
+        writer.Int32((int)privacy.Mode);
+        if (privacy.IsDistributed)
+            writer.Double(ChooseGrid(hospitals).ShareSigma).Int32(privacy.HonestSharesOf(hospitals));
+        return writer;
     }
 
     /// <summary>The room that one hospital's noise needs in a word of the ring.</summary>

@@ -6,7 +6,7 @@ namespace FedActors.Core.Results;
 
 /// <summary>What the federation must know of a job's weights to store them, to hand them to a later job, and to let
 /// hospitals recognise them. Only the analysis knows what they mean.</summary>
-public interface IJobModel
+public interface IJobModel : IHeir
 {
     /// <summary>Whether no sum has to decide the model's inputs first.</summary>
     bool IsDecided { get; }
@@ -21,7 +21,7 @@ public interface IJobModel
     /// <see cref="JobStart.NominalPatients"/>.</summary>
     bool NeedsNominalPatients { get; }
 
-    /// <summary>A JSON object that says what the weights mean. The hub stores it. It is what an export shows, and what
+    /// <summary>A JSON object that says what the weights mean. It is what an export shows, and what
     /// a later job gets as <see cref="JobStart.Inherited"/>.</summary>
     string Description { get; }
 
@@ -32,7 +32,4 @@ public interface IJobModel
     /// <summary>The weights of stored bytes, without the state of an optimiser.</summary>
     /// <exception cref="ArgumentException">The bytes are too few.</exception>
     GlobalModel ReadParameters(GlobalModel stored);
-
-    /// <summary>Whether the weights of an earlier job fit this one, as far as the two job files say.</summary>
-    bool CanStartFrom(IJobModel earlier);
 }

@@ -75,7 +75,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>Covers the weights and their meaning; null without weights.</summary>
     public string? ModelSha256 { get; init; }
 
-    /// <summary>Identifies the weights, as the hub stores them; null for a job without a model.</summary>
+    /// <summary>Identifies the weights, as the job's state holds them; null for a job without a model.</summary>
     public string? WeightsSha256 { get; init; }
 
     /// <summary>SHA-256 of the model's parameters, which hospitals sign; default without weights. It is not published.
@@ -92,7 +92,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     public static JobResult Parse(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize<JobResult>(bytes, ResultJson.Indented)!;
 
-    /// <summary>The content of <c>result.json</c>. The hub's database holds the same bytes.</summary>
+    /// <summary>The content of <c>result.json</c>. Hospitals sign these bytes.</summary>
     public byte[] ToBytes() => [.. JsonSerializer.SerializeToUtf8Bytes(this, ResultJson.Indented), (byte)'\n'];
 
     /// <summary>The hospitals whose patients are in the result. With noise, only those that took part are known.

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Settings;
@@ -43,7 +41,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     /// </exception>
     public static JobContext Read(CompiledJob job)
     {
-        CheckTerms(job);
+        job.CheckTerms();
         var context = new JobContext(job.Terms, SettingsJson.Read<JobSettings>(job.Settings)) { Start = job.Start };
         if (context.HasNoise && context.Privacy.FindFaults().ToList() is [_, ..] faults)
             throw new FaultException(faults.Select(fault => fault with { Where = $"job.privacy.{fault.Where}" }));
@@ -70,26 +68,6 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     public JobContext With(PrivacyPlan privacy) => this with { Settings = Settings with { Privacy = privacy } };
 
     public override string ToString() => $"job {Name}";
-
-    private static void CheckTerms(CompiledJob job)
-    {
-        var terms = job.Terms;
-        if (!job.IsIntact)
-            throw Refuse("job", "The job's settings do not match their hash.", "Submit the job again.");
-        if (!HospitalId.IsPlain(terms.Name))
-            throw Refuse("job.name", "The job has no valid name.", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
-        if (!HospitalId.IsPlain(terms.FullName))
-            throw Refuse("job.name", $"'{terms.FullName}' is too long.",
-                "The names of study and job may have 63 characters together.");
-        if (terms.StartFrom is { } earlier && (earlier == terms.Name || !HospitalId.IsPlain(earlier)))
-            throw Refuse("job.start-from", $"'{earlier}' is not the name of another job.",
-                "Give the name of the earlier job whose model is the starting point.");
-        if (!terms.Cohort.Require.SequenceEqual(terms.Cohort.Require.Distinct().Order()))
-            throw Refuse("job.cohort.require", "The hospitals are not sorted, or one is named twice.",
-                "Name each hospital once.");
-        if (SettingRanges.FindExcess(terms) is { } key)
-            throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
-    }
 
     private static FaultException Refuse(string key, string what, string fix) =>
         new(new Fault(InputFaults.ValueOutOfRange, PeerText.Safe(what), key, fix));

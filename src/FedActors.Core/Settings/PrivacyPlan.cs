@@ -2,6 +2,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Core.Settings;
@@ -19,7 +20,7 @@ public enum PrivacyMode
 
     /// <summary>
     /// Each hospital adds a share of the noise, and the secure sum contains all of it. Each round has one clipped
-    /// gradient sum. This protects patients from the model's users and from a hub that follows the protocol, even
+    /// gradient sum. This protects patients from the model's users and from any hub, even
     /// together with up to <see cref="PrivacyPlan.AssumedColluders"/> hospitals.
     /// </summary>
     PatientDistributed = 2,
@@ -77,8 +78,10 @@ public sealed record PrivacyPlan(
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="cohort"/> hospitals were
     /// invited.</summary>
-    public int SurvivorsOf(int cohort) =>
-        Math.Max(MinimumSurvivors, (int)Math.Ceiling(MinimumSurvivorShare * cohort - 1e-9));
+    public int SurvivorsOf(int cohort) => DescribeSharing().CountSurvivors(cohort);
+
+    /// <summary>What the noise demands of a sum, if the hospitals share it.</summary>
+    public SharedNoise DescribeSharing() => new(MinimumSurvivors, MinimumSurvivorShare, AssumedColluders);
 
     /// <summary>Minimum number of honest hospitals whose noise is in such a sum.</summary>
     public int HonestSharesOf(int cohort) => SurvivorsOf(cohort) - AssumedColluders;

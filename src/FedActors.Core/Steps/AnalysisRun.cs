@@ -6,15 +6,14 @@ using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Leads a job's analysis through the rounds, and enforces the rules that hold for every analysis. The hub and each
-/// hospital call the same methods with the same sums. So they reach the same states and the same questions.
+/// Leads a job's analysis through the rounds, and enforces the rules that hold for every analysis. All hospitals
+/// call the same methods with the same sums. So they reach the same states and the same questions.
 /// </summary>
 public sealed class AnalysisRun
 {
@@ -47,8 +46,14 @@ public sealed class AnalysisRun
     /// <inheritdoc cref="IAnalysis.Model"/>
     public IJobModel? Model { get; }
 
+    /// <inheritdoc cref="IAnalysis.Heir"/>
+    public IHeir? Heir => _analysis.Heir;
+
     /// <summary>The hospitals that a round needs, before a step or an exact analysis asks for more.</summary>
-    public Quorum Quorum => new(Job.Cohort, Job.Privacy);
+    public Quorum Quorum => new(Job.Cohort, Job.Privacy.IsDistributed ? Job.Privacy.DescribeSharing() : null);
+
+    /// <summary>What the hub must know of this job. Ask the job as it is signed, without its start.</summary>
+    public JobOutline Outline => field ??= DrawOutline();
 
     /// <summary>Reads a job, and builds its analysis.</summary>
     /// <exception cref="FaultException">The job has faults, or this node does not know its analysis or a setting.
@@ -98,16 +103,6 @@ public sealed class AnalysisRun
     /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
     public State Start(GlobalModel weights) => _analysis.Start(State.Empty with { Weights = weights });
 
-    /// <summary>Whether the job itself leads to this first state.</summary>
-    public bool IsStart(State state)
-    {
-        if (Job.StartWeights is not { } named)
-            return Start(GlobalModel.None).Hash == state.Hash;
-
-        var weights = Model!.ReadParameters(state.Weights);
-        return weights.Hash == named && Start(weights).Hash == state.Hash;
-    }
-
     /// <summary>The next step; null if the job is finished.</summary>
     /// <exception cref="FaultException">The step is beyond the limits of the analysis, or lacks the job's noise.
     /// </exception>
@@ -123,18 +118,19 @@ public sealed class AnalysisRun
     }
 
     /// <summary>The hospitals that the round of this step needs, before an exact analysis asks for all.</summary>
-    public Quorum ChooseQuorum(Step step)
-    {
-        if (step.FullWeight is not null)
-            return Quorum;
-        return Quorum with { Cohort = Job.Cohort with { Fraction = 1, MinimumSampleShare = 0 } };
-    }
+    public Quorum ChooseQuorum(Step step) => step.FullWeight is null ? Quorum.InvitingAll() : Quorum;
 
     /// <summary>The round in which these hospitals answer the next step.</summary>
     /// <exception cref="FaultException">The job is finished, or an exact job began with other hospitals.</exception>
     public RoundTask PlanRound(State state, ImmutableArray<HospitalId> cohort)
     {
         var step = NextStep(state) ?? throw Mismatch($"This is round {state.Sums + 1}, but the job ends before it.");
+        return PlanRound(state, step, cohort);
+    }
+
+    /// <inheritdoc cref="PlanRound(State, ImmutableArray{HospitalId})"/>
+    internal RoundTask PlanRound(State state, Step step, ImmutableArray<HospitalId> cohort)
+    {
         var quorum = ChooseQuorum(step);
         if (!Limits.IsExact)
             return new RoundTask(this, state, step, cohort, quorum);
@@ -172,6 +168,19 @@ public sealed class AnalysisRun
         return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
     }
 
+    private JobOutline DrawOutline() =>
+        new(PeerText.Safe(Limits.Method ?? Job.Settings.Analysis), EnumText.Of(Job.Privacy.Mode))
+        {
+            Guarantee = Job.HasNoise ? $"{Price()}" : "",
+            SharedNoise = Quorum.Noise,
+            SpareReleases = Limits.Noise.Select(noise => noise.Releases - noise.Rounds).DefaultIfEmpty().Max(),
+            NeedsNominalPatients = Model is { NeedsNominalPatients: true },
+            IsExact = Limits.IsExact,
+            MayQueue = Limits.RunsProgram,
+            Rounds = Model?.Rounds ?? 0,
+            ModelBytes = Model is { IsDecided: true } ? Model.Bytes : 0,
+        };
+
     private static bool ContinuesGrant(Step step) => step is { Noise.Rounds: > 1, Iteration: > 1 };
 
     private static int CountNoisySteps(State state) => state.Find<NoisySteps>()?.Begun ?? 0;
@@ -203,8 +212,7 @@ public sealed class AnalysisRun
 
     private void CheckStart()
     {
-        var hasStart = Job.Terms.StartFrom is not null || Job.Terms.Weights is not null;
-        if (hasStart && Model is null)
+        if (Job.Terms.StartFrom is not null && Heir is null || Job.Terms.Weights is not null && Model is null)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {Job.Settings.Analysis} starts from no model.", "job.start-from", "Remove the key."));
     }
@@ -223,12 +231,8 @@ public sealed class AnalysisRun
 
     private IEnumerable<Fault> ListFaults(ImmutableArray<HospitalId> hospitals)
     {
-        if (Job.Cohort.Minimum > hospitals.Length)
-            yield return LackHospitals(hospitals.Length);
-        foreach (var hospital in Job.Cohort.Require.Except(hospitals))
-            yield return new Fault(JobFaults.UnknownHospital,
-                $"The job requires '{hospital}', which is not among the hospitals.", "job.cohort.require",
-                $"Known: {string.Join(", ", hospitals.Order())}.");
+        foreach (var fault in Job.Cohort.FindFaults(hospitals))
+            yield return fault;
 
         var noiseFaults = ListNoiseFaults(Job.Cohort.CountInvited(hospitals.Length)).Distinct().ToList();
         foreach (var fault in noiseFaults)
@@ -247,17 +251,6 @@ public sealed class AnalysisRun
             yield return tooLarge;
         foreach (var fault in Limits.Noise.SelectMany(noise => noise.FindFaults(invited)))
             yield return fault;
-    }
-
-    private Fault LackHospitals(int hospitals)
-    {
-        var fix = hospitals < Thresholds.LeastHospitals
-            ? "A secure sum needs 3 hospitals. In a simulation, check the column hospital."
-            : $"Set it to {hospitals} or fewer.";
-        return new Fault(InputFaults.ValueOutOfRange,
-            $"The job needs {Job.Cohort.Minimum} hospitals, but there are only {hospitals}. A revoked hospital does not "
-                + "count. In a simulation, neither does a hospital without training patients.",
-            "job.cohort.minimum", fix);
     }
 
     /// <param name="Begun">How many entries of <see cref="Disclosure.Noise"/> have a sum.</param>

@@ -3,13 +3,12 @@ using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 
 /// <summary>
 /// Decides which vectors the federation adds. An analysis is a pure function from the sums so far to the next question.
-/// It has no patients, clock or I/O. The hub and every hospital build it from the same job.
+/// It has no patients, clock or I/O. Every hospital builds it from the same job.
 /// </summary>
 /// <remarks><see cref="Start"/>, <see cref="NextStep"/> and <see cref="Fold"/> must give equal bits on every platform.
 /// So they call no <c>Math.Pow</c>, <c>Exp</c> or <c>Log</c>. P-values belong in <see cref="Finish"/>.</remarks>
@@ -21,6 +20,9 @@ public interface IAnalysis
     /// <summary>The weights that the job trains or applies, before any sum has decided something. Null if it has none.
     /// </summary>
     IJobModel? Model => null;
+
+    /// <summary>Null if the job cannot start from an earlier one.</summary>
+    IHeir? Heir => Model;
 
     /// <summary>Why so many hospitals cannot carry out the analysis; empty if they can.</summary>
     IEnumerable<Fault> FindFaults(int hospitals) => [];
@@ -76,6 +78,14 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>Whether the result can contain patients' rows, as a model does after gradient steps without noise.
     /// </summary>
     public bool CanHoldRows { get; init; }
+
+    /// <summary>Puts the warning of <see cref="CanHoldRows"/> before all others.</summary>
+    public static JobResult WarnOfRows(JobResult result)
+    {
+        var warning = new JobResult.Warning(JobFaults.ModelHoldsRows.Code(), $"{RowsWarning} It was trained by "
+            + "gradient steps without noise. Give it only to people who may see the patients' data.");
+        return result with { Warnings = result.Warnings.Insert(0, warning) };
+    }
 
     /// <summary>Whether a program of the hospital answers. Such programs take turns.</summary>
     public bool RunsProgram { get; init; }

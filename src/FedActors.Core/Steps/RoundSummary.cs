@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Steps;
 

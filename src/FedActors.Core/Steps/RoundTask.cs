@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Steps;
 
-/// <summary>One round as a node has derived it from job, state and hospitals. It is never sent.</summary>
-/// <param name="Cohort">The invited hospitals, sorted.</param>
+/// <summary>One round as a hospital has derived it from job, state and hospitals. It is never sent.</summary>
+/// <param name="Cohort">As <see cref="Offer.Cohort"/>.</param>
 public sealed record RoundTask(
     AnalysisRun Run, State State, Step Step, ImmutableArray<HospitalId> Cohort, Quorum Quorum)
 {
@@ -16,9 +17,14 @@ public sealed record RoundTask(
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
     public FixedPointCode Code => field ??= Step.ChooseCode(Cohort.Length);
 
-    /// <summary>All that the hub needs to add the vectors.</summary>
+    public Thresholds Thresholds => Quorum.ChooseThresholds(Cohort.Length);
+
+    /// <summary>Whether the step needs a new grant of the hospital's ledger.</summary>
+    public bool BeginsGrant => Step.Noise is not null && (Step.Noise.Rounds == 1 || Step.Iteration <= 1);
+
+    /// <summary>Whether the sum of these vectors could wrap.</summary>
     /// <inheritdoc cref="Code" path="/exception"/>
-    public SumShape Shape => field ??= DescribeShape();
+    public bool Overflows() => Code.ToRing(Step.Noise?.MeasureTail(Cohort.Length) ?? 0).Overflows(Cohort.Length);
 
     /// <summary>What a round with noise asks of the ledger. The ledger keeps one grant for each step. All rounds of one
     /// training share theirs.</summary>
@@ -27,7 +33,9 @@ public sealed record RoundTask(
         var noise = Step.Noise!;
         var roundOfGrant = noise.Rounds > 1 ? Step.Iteration : 1;
         var firstRound = id.Round - roundOfGrant + 1;
-        var grant = new CanonicalWriter("FA/grant/v1").Digest(Run.Hash).Int32(firstRound).Seal();
+        // The hub sees the ledger's head. So the grant's name must not depend on an earlier model.
+        var grant = new CanonicalWriter("FA/grant/v2")
+            .Digest(Run.Compiled.Identity).Int64(Run.Job.Start.NominalPatients).Int32(firstRound).Seal();
         return new ChargeRequest(id.Job, grant, roundOfGrant, id.Attempt, noise.Price(Cohort.Length));
     }
 
@@ -39,7 +47,6 @@ public sealed record RoundTask(
         {
             Step = Step.Name,
             Iteration = Step.Iteration,
-            Findings = next.Findings.Hash,
             TotalWeight = sum.TotalWeight,
             Loss = next.Loss,
             Figures = next.Figures,
@@ -50,19 +57,16 @@ public sealed record RoundTask(
     }
 
     /// <summary>Why the sum covers fewer patients than the job requires; null if it covers enough.</summary>
-    public string? FindShortage(DecodedSum sum)
+    public Fault? FindShortage(DecodedSum sum)
     {
         var least = Quorum.Cohort.MinimumSampleShare;
         if (Step.FullWeight is not { } full || sum.TotalWeight >= least * full)
             return null;
-        return $"The survivors hold {(double)sum.TotalWeight / full:P1} of the patients, the job asks for {least:P1}.";
-    }
-
-    private SumShape DescribeShape()
-    {
-        var hospitals = Cohort.Length;
-        var ring = Code.ToRing(Step.Noise?.MeasureTail(hospitals) ?? 0);
-        var noise = Step.Noise?.Specify(hospitals) ?? NoiseSpec.None;
-        return new SumShape(ring, noise, Quorum.CountLeast(hospitals), Run.Limits.RunsProgram);
+        return new Fault(JobFaults.TooFewHospitals,
+            $"The survivors of round {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the patients, the "
+                + $"job asks for {least:P1}.",
+            "job.cohort.minimum-sample-share",
+            "Continue in a new job with start-from. Name the large hospitals in job.cohort.require, so that rounds "
+                + "wait for them.");
     }
 }

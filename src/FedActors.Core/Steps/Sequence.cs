@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 
@@ -37,6 +36,8 @@ public sealed class Sequence : IAnalysis
     public Disclosure Limits { get; }
 
     public IJobModel? Model => _parts.Select(part => part.Model).FirstOrDefault(model => model is not null);
+
+    public IHeir? Heir => _parts.Select(part => part.Heir).FirstOrDefault(heir => heir is not null);
 
     public IEnumerable<Fault> FindFaults(int hospitals) => _parts.SelectMany(part => part.FindFaults(hospitals));
 

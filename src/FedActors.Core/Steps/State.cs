@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Core.Steps;
 
 /// <summary>
-/// Everything that a job has learnt from its sums. The two parts travel and are stored apart, because a round of
-/// training changes only the weights, and most other rounds change only the findings.
+/// Everything that a job has learnt from its sums. It never leaves a hospital. A round of training changes only the
+/// weights, and most other rounds change only the findings.
 /// </summary>
 /// <param name="Weights">The model. Its bytes say nothing of a layout.</param>
 public sealed record State(Findings Findings, GlobalModel Weights)

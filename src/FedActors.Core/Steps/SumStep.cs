@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
@@ -58,7 +57,7 @@ public sealed record SumStep : Step
         if (sum.Failed > 0)
             throw new FaultException(new Fault(JobFaults.JobFailed,
                 $"{sum.Failed} of {sum.Parties} hospitals could not answer the step '{Name}'.", "",
-                "The logs of these hospitals say why. Correct the cause, then submit the job again."));
+                "The logs of these hospitals say why. Correct the cause, then submit the job under another name."));
         if (Noise is null)
             return [.. sum.Counts.Select(count => (double)count)];
 

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -10,26 +8,15 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 
-/// <summary>Reads studies and their jobs, and checks that they agree. The hub and each hospital make the same checks.
-/// Each job is read once. Thread-safe.</summary>
+/// <summary>Reads studies and their jobs, and checks that they agree. The client and each hospital make the same
+/// checks. Each job is read once. Thread-safe.</summary>
 public sealed class StudyReader(AnalysisFactory analyses)
 {
-    /// <summary>The most characters in all texts of a study together. One message carries them.</summary>
-    public const int LongestStudy = 1 << 20;
-
-    private const int LongestName = 40;
-    private const int MostColumns = 2000;
-    private const int MostPlanned = 100;
-
     // Sums of decimal budgets are not exact in binary. The ledger enforces the policy's limit without this.
     private const double Rounding = 1 + 1e-12;
 
     private readonly ConcurrentDictionary<(Digest Study, Digest Job), StudyJob> _jobs = new();
     private readonly ConcurrentDictionary<Digest, PlannedJobs> _planned = new();
-
-    /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
-    public static bool IsName(string name) =>
-        HospitalId.IsPlain(name) && name.Length <= LongestName && !name.Contains('.');
 
     /// <summary>Whether all these costs together fit the study's budget.</summary>
     public static bool CanPay(StudyPlan study, IReadOnlyCollection<PrivacyBudget> costs)
@@ -54,14 +41,14 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
     private PlannedJobs Check(SignedStudy study)
     {
-        if (FindFaults(study).ToList() is [_, ..] faults)
+        if (StudyRules.FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
 
         var plan = study.Plan;
-        if (plan.Jobs.CountBy(job => job.Terms.Name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
-            throw new FaultException(new Fault(InputFaults.DuplicateName,
-                $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
-                "Give each job its own name."));
+        if (plan.Budget is { } budget
+            && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
+            throw new FaultException(
+                StudyRules.OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1."));
 
         var jobs = ReadEach(study);
         if (!CanPay(plan, [.. jobs.Known.Select(job => job.Cost)]))
@@ -88,38 +75,6 @@ public sealed class StudyReader(AnalysisFactory analyses)
         }
         return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
     }
-
-    private static IEnumerable<Fault> FindFaults(SignedStudy study)
-    {
-        var plan = study.Plan;
-        if (!IsName(plan.Name))
-            yield return OutOfRange("name", $"Use 1 to {LongestName} letters, digits, '-' or '_'.");
-        foreach (var (key, text) in ((string, string)[])[("purpose", plan.Purpose), ("dataset", plan.Dataset)])
-        {
-            if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
-                yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
-        }
-        if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
-            yield return OutOfRange(
-                "people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
-        if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
-            yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
-        if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
-            yield return OutOfRange(
-                "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
-        if (plan.Columns.Any(column => column.Length > NamePattern.Longest))
-            yield return OutOfRange("columns", $"A name has at most {NamePattern.Longest} characters.");
-        if (plan.Jobs.Length > MostPlanned)
-            yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
-        if (plan.Length > LongestStudy)
-            yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
-        if (plan.Budget is { } budget
-            && PrivacyRange.Epsilon(budget.Epsilon).Concat(PrivacyRange.Delta(budget.Delta)).Any())
-            yield return OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1.");
-    }
-
-    private static Fault OutOfRange(string key, string fix) =>
-        new(InputFaults.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
 
     private StudyJob Read(StudyPlan study, CompiledJob compiled, string where)
     {

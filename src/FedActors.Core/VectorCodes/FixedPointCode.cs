@@ -5,8 +5,8 @@
 //  Source:   Bonawitz et al., CCS 2017 (aggregation in Z_R); rounding to nearest, ties to even.
 //  Layout:   d values, each weight·x·Scale. Then four whole numbers: the weight, the constant 1, whether the party
 //            shortened its update, and whether its training failed. The last two are 0 or 1, so their sums count
-//            parties. The sum of the constants must equal the number of parties. This checks the whole path, including
-//            the masks. Then any counts that the round asks for: whole numbers that are added without a weight. Last,
+//            parties. The sum of the constants must equal the number of parties.
+//            Then any counts that the round asks for: whole numbers that are added without a weight. Last,
 //            the loss and the running statistics of a training: TrainingWords.cs.
 //  Scale:    suits parties of a usual weight, by default the cap. A party of more than about twice this weight gets a
 //            smaller range, so that its words are no larger than those of the others.
@@ -15,7 +15,7 @@
 //            total weight.
 
 using System.Runtime.InteropServices;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Core.VectorCodes;
 
@@ -160,7 +160,7 @@ public sealed record FixedPointCode : UpdateCode
 
     /// <summary>
     /// Encodes whole numbers that are already in grid units and include noise. Each unit adds
-    /// 1/(<see cref="Scale"/>·Omega) to the mean. Numbers beyond the ring wrap around. This never happens to a sum with
+    /// 1/(<see cref="Scale"/>·Omega) to the mean. A number beyond the ring is clamped. This never happens to a sum with
     /// noise if <see cref="Scale"/> was chosen with enough space for the noise.
     /// </summary>
     /// <param name="whole">At most <see cref="Values"/> numbers. The remaining values are 0.</param>
@@ -199,15 +199,14 @@ public sealed record FixedPointCode : UpdateCode
         return new TrainingWords(this).Read(ReadWords(words, TrainingAt, Words), decoded);
     }
 
-    /// <summary>The ring of a secure session that adds such vectors.</summary>
+    /// <summary>The room that such vectors need.</summary>
     /// <param name="noiseTail">The room that one party's noise needs in a word.</param>
-    public RingSpec ToRing(double noiseTail) =>
-        new(RingBits, Words, ConstantOneAt, ScaleBits, Range, WeightCap, noiseTail)
-        {
-            FullWeight = FullWeight < WeightCap ? FullWeight : null,
-            Statistics = Statistics,
-            Tensors = Tensors,
-        };
+    public RingSpec ToRing(double noiseTail) => new(RingBits, ScaleBits, Range, FullWeight, noiseTail);
+
+    /// <summary>Writes all that decides the meaning of a word.</summary>
+    public CanonicalWriter WriteTo(CanonicalWriter writer) => writer
+        .Int32(RingBits).Int32(Parties).Int32(WeightCap).Int32(FullWeight).Double(Range).Int32(ScaleBits)
+        .Int32(Values).Int32(Counts).Int32(Statistics).Int32(Tensors);
 
     /// <summary>Whether length, constant, total weight and counts of parties fit a sum of this many updates.</summary>
     public bool IsSumOf(ReadOnlySpan<byte> sum, int parties)
@@ -238,7 +237,7 @@ public sealed record FixedPointCode : UpdateCode
     private void Put(Span<byte> residues, int index, long value)
     {
         if (RingBits == 32)
-            MemoryMarshal.Cast<byte, int>(residues)[index] = unchecked((int)value);
+            MemoryMarshal.Cast<byte, int>(residues)[index] = int.CreateSaturating(value);
         else
             MemoryMarshal.Cast<byte, long>(residues)[index] = value;
     }

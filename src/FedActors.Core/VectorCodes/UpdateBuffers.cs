@@ -51,12 +51,4 @@ public static class UpdateBuffers
                 kept.Push(buffer);
         }
     }
-
-    /// <summary>Frees the memory of a step with arrays of this length. The collector notices large garbage late, and a
-    /// hospital's machine may have little more memory than its model needs.</summary>
-    public static void Settle(long length)
-    {
-        if (length > MostBytes)
-            GC.Collect(2, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-    }
 }

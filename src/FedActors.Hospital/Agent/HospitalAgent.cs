@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Storage;
@@ -9,7 +9,7 @@ namespace FedActors.Hospital.Agent;
 
 /// <summary>
 /// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a TrainingWorker for each job, one
-/// MaskingWorker, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
+/// SessionWorker, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
 {
@@ -19,8 +19,8 @@ public sealed class HospitalAgent : JournalingActor
 
     /// <param name="journalPlugin">The journal for the agent's events; empty for the configured one. Only that one has
     /// snapshots.</param>
-    public HospitalAgent(HospitalSite site, ModelCaches models, string journalPlugin)
-        : base(new HospitalMachine(site, models), site.Privacy?.Clock ?? TimeProvider.System, new MachineHost(Context))
+    public HospitalAgent(HospitalSite site, string journalPlugin)
+        : base(new HospitalMachine(site), site.Privacy?.Clock ?? TimeProvider.System, new MachineHost(Context))
     {
         _site = site;
         JournalPluginId = journalPlugin;
@@ -29,8 +29,8 @@ public sealed class HospitalAgent : JournalingActor
 
     public override string PersistenceId => $"hospital-{_site.Hospital.FileName}";
 
-    public static Props Props(HospitalSite site, ModelCaches models, string journalPlugin = "") =>
-        Akka.Actor.Props.Create<HospitalAgent>(site, models, journalPlugin);
+    public static Props Props(HospitalSite site, string journalPlugin = "") =>
+        Akka.Actor.Props.Create<HospitalAgent>(site, journalPlugin);
 
     // The data officer writes files, so a decision also counts if the node is stopped.
     // The agent looks before every message.
@@ -51,18 +51,11 @@ public sealed class HospitalAgent : JournalingActor
             case HospitalMachine.StartTrainer start:
                 Host.Start(start.Child, TrainingWorker.Props(_site));
                 break;
-            case HospitalMachine.StartMasker start:
-                Host.Start(start.Child, MaskingWorker.Props());
+            case HospitalMachine.StartSessions start:
+                Host.Start(start.Child, SessionWorker.Props());
                 break;
             case HospitalMachine.StartInbox start:
                 Host.Start(start.Child, StudyWorker.Props(_site));
-                break;
-            case HospitalMachine.UploadMasked upload:
-                foreach (var chunk in HospitalMachine.ReadMasked(upload, _site))
-                    Host.Find(upload.To).Tell(chunk);
-                break;
-            case HospitalMachine.DeleteMasked delete:
-                _site.Security.Spool.Remove(delete.Session);
                 break;
             default:
                 base.CarryOut(effect);

@@ -1,20 +1,19 @@
 using FedActors.Core.Privacy;
-using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// One hospital. Each job has its own <see cref="Participation"/>. This machine owns what the jobs share: the journal
-/// with all signed survivor sets, the privacy budget that is kept for jobs about to begin, and the trainers.
-/// Secrets are in memory only. After a restart, the hospital repeats what it stored, or drops out of the attempt.
+/// One hospital. Each job that the officer has approved has its own <see cref="Participation"/>. This machine owns what
+/// the jobs share: the approvals, the heads of the other hospitals' ledgers, the privacy budget that is kept for jobs
+/// about to begin, and the trainers. After a restart, the hospital needs a new epoch, and then catches up.
 /// </summary>
 public sealed class HospitalMachine : StateMachine
 {
@@ -28,24 +27,14 @@ public sealed class HospitalMachine : StateMachine
     /// <param name="Next">The message that the machine handles afterwards.</param>
     public sealed record BookChanged(StudyBook Book, object Next);
 
-    /// <summary>Connection → machine. The machine sends this message back as soon as it is not computing the job's next
-    /// state from a sum. The job's <see cref="ModelCache"/> then has that state, unless the sum gave none.</summary>
-    public sealed record NextStateAwaited(string Job);
-
     /// <summary>Starts the actor that runs a <see cref="JobTrainer"/>.</summary>
     public sealed record StartTrainer(Peer.Child Child) : Effect.StartChild(Child);
 
-    /// <summary>Starts the actor that runs each <see cref="MaskingTask"/>.</summary>
-    public sealed record StartMasker(Peer.Child Child) : Effect.StartChild(Child);
+    /// <summary>Starts the actor that runs each <see cref="SessionTask"/>.</summary>
+    public sealed record StartSessions(Peer.Child Child) : Effect.StartChild(Child);
 
     /// <summary>Starts the actor that runs the <see cref="StudyInbox"/>.</summary>
     public sealed record StartInbox(Peer.Child Child) : Effect.StartChild(Child);
-
-    /// <summary>Sends chunks of a masked vector from the spool, as <see cref="ReadMasked"/> returns them.</summary>
-    public sealed record UploadMasked(Peer To, Digest Session, int FirstChunk, int MostChunks) : Effect;
-
-    /// <summary>Deletes a masked vector from the spool.</summary>
-    public sealed record DeleteMasked(Digest Session) : Effect;
 
     private sealed record Sweep;
 
@@ -56,35 +45,31 @@ public sealed class HospitalMachine : StateMachine
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
     private readonly OrderedDictionary<string, Participation> _jobs = [];
-    private HospitalSite _site;
+    private readonly HashSet<(string Job, FaultNumber? Number)> _loggedRefusals = [];
     private StudyBook _book = StudyBook.Empty;
-    private Roster? _judgedRoster;
     private DateTime _judgedDay;
-    private Peer.Child? _masker;
+    private Peer.Child? _sessions;
     private Peer.Child? _inbox;
 
-    public HospitalMachine(HospitalSite site, ModelCaches models)
+    public HospitalMachine(HospitalSite site)
     {
-        _site = site;
-        Models = models;
+        Site = site;
         Trainers = new Trainers(site.Hospital, site.ProgramsAtOnce, Effects);
     }
 
-    /// <summary>The site with the current list of members.</summary>
-    internal HospitalSite Site => _site.Renewed();
+    /// <summary>The site with the rules and the members for which all open jobs are approved.</summary>
+    internal HospitalSite Site { get; private set; }
 
-    internal HospitalId Id => _site.Hospital;
-
-    internal ModelCaches Models { get; }
+    internal HospitalId Id => Site.Hospital;
 
     internal Trainers Trainers { get; }
 
-    /// <summary>The state of the journal. Every session checks its survivor set against this one copy.</summary>
-    internal MaskingLedger Ledger { get; private set; } = MaskingLedger.Empty;
+    /// <summary>The state of the journal.</summary>
+    internal LedgerWitness Witness { get; private set; } = LedgerWitness.Empty;
 
-    public override void Apply(object @event) => Ledger = Ledger.Apply((MaskingEvent)@event);
+    public override void Apply(object @event) => Witness = Witness.Remember(((LedgersWitnessed)@event).Heads);
 
-    public override object TakeSnapshot() => Ledger.ToSnapshot();
+    public override object TakeSnapshot() => new LedgersWitnessed(Witness.ListAll());
 
     public override void Dispose()
     {
@@ -93,28 +78,20 @@ public sealed class HospitalMachine : StateMachine
         base.Dispose();
     }
 
-    /// <summary>The messages that an <see cref="UploadMasked"/> stands for. This reads the disk.</summary>
-    public static IEnumerable<MaskedChunk> ReadMasked(UploadMasked upload, HospitalSite site) =>
-        site.Security.Spool.Read(upload.Session, upload.FirstChunk * ChunkSize, ChunkSize, upload.MostChunks)
-            .Select((piece, index) => new MaskedChunk(upload.Session, site.Hospital, upload.FirstChunk + index, piece));
-
     protected override void React(object input, Peer sender)
     {
         CheckApprovalsIfOutdated();
         switch (input)
         {
-            case RoundProtocol.RoundOffered offer:
-                Join(offer.Id.Job).Receive(offer, sender);
-                break;
-            case RoundProtocol.IRoundMessage message:
+            case IRoundMessage message:
                 OnRoundMessage(message, sender);
                 break;
-            case FromCoordinator message:
-                OnSessionMessage(message, sender);
-                break;
             case JobTrainer.Result result:
-                _jobs.GetValueOrDefault(result.Offer.Id.Job)?.OnTrained(result);
+                _jobs.GetValueOrDefault(result.Task.Offer.Id.Job)?.OnTrained(result);
                 Trainers.OnAnswered(result);
+                break;
+            case SessionTask.Outcome outcome:
+                _jobs.GetValueOrDefault(outcome.Task.Call.JobName)?.OnSessionDone(outcome);
                 break;
             case Trainers.ReminderDue due:
                 Trainers.Remind(due.Job);
@@ -122,25 +99,11 @@ public sealed class HospitalMachine : StateMachine
             case Signal.ChildStopped:
                 Trainers.OnStopped(sender);
                 break;
-            case MaskingTask.NotStored notStored:
-                Abandon(notStored.Reason);
-                notStored.Discard();
-                Effects.Stop(Peer.Self);
-                break;
-            case MaskingTask.Outcome outcome:
-                OnMaskerDone(outcome);
-                break;
-            case NextStateAwaited awaited when _jobs.TryGetValue(awaited.Job, out var job):
-                job.Receive(awaited, sender);
-                break;
-            case NextStateAwaited:
-                Effects.Send(sender, input);
-                break;
             case WitnessProtocol.LedgersAsked asked:
-                var patients = _site.Privacy?.Policy.NominalPatients ?? 0;
-                Effects.Send(sender, new WitnessProtocol.LedgersRemembered(Id, Ledger.Witness.Of(asked.Of), patients));
+                var patients = Site.Privacy?.Policy.NominalPatients ?? 0;
+                Effects.Send(sender, new WitnessProtocol.LedgersRemembered(Id, Witness.Of(asked.Of), patients));
                 break;
-            case StudyProtocol.IQuestion question when _site.Studies is not null:
+            case StudyProtocol.IQuestion question when Site.Studies is not null:
                 AskInbox(question, sender);
                 break;
             case BookChanged changed:
@@ -149,16 +112,9 @@ public sealed class HospitalMachine : StateMachine
                 React(changed.Next, sender);
                 break;
             case PolicyChanged changed:
-                _site = _site.With(changed.Privacy);
-                Reconsider();
-                React(changed.Next, sender);
-                break;
-            case Signal.Recovered:
-                foreach (var name in Ledger.JobsWithSessions)
-                    Join(name);
-                if (_site.Privacy?.PolicyFault is not null)
-                    Reconsider();
+                Site = Site.With(changed.Privacy);
                 CheckApprovals();
+                React(changed.Next, sender);
                 break;
             case Signal.WriteFailed failed:
                 Abandon(failed.Reason);
@@ -170,46 +126,86 @@ public sealed class HospitalMachine : StateMachine
         }
     }
 
-    private void Reconsider()
+    private void OnRoundMessage(IRoundMessage message, Peer sender)
     {
-        foreach (var job in _jobs.Values)
-            job.Reconsider();
+        var name = message.Id.Job;
+        // A result outlives its job, and even its author's key. So these messages need only the study's approval.
+        var isAfterJob = message is ResultProtocol.ReleaseWanted or RoundProtocol.JobClosed;
+        if (_jobs.TryGetValue(name, out var job) && job.IsAfterJob && !isAfterJob)
+            Leave(job);
+        if (!_jobs.TryGetValue(name, out job))
+            job = Join(message, isAfterJob, sender);
+        job?.Receive(message, sender);
+    }
+
+    // Null if the job is not approved.
+    private Participation? Join(IRoundMessage message, bool isAfterJob, Peer sender)
+    {
+        var name = message.Id.Job;
+        var judge = CreateJudge();
+        if (judge is not null && Judge(judge, name, isAfterJob) is { } objection)
+        {
+            Refuse(message, objection, sender);
+            return null;
+        }
+
+        if (_jobs.Count >= MostJobs)
+            Leave(_jobs.Values.MinBy(job => job.LastHeard)!);
+        if (_jobs.Count == 0)
+            Effects.Repeat(new Sweep(), SweepInterval);
+        var permit = judge?.GrantPermit(_book.FindJob(name)!) ?? Site.FixedPermit!;
+        return _jobs[name] = new Participation(this, permit) { IsAfterJob = isAfterJob };
+    }
+
+    private void Refuse(IRoundMessage message, Objection objection, Peer sender)
+    {
+        if (message is RoundProtocol.JobClosed or RoundProtocol.AttemptClosed)
+            return;
+        // A hub that invents jobs must not fill the memory or the log.
+        if (_book.FindJob(message.Id.Job) is { } job && _loggedRefusals.Add((job.Name, objection.Number)))
+            Effects.Info("{Hospital} declines job {Job}: {Reason}", Id, job.Name, objection.Detail);
+        Effects.Send(sender, objection.ToMessage(message.Id, Id));
+    }
+
+    private Objection? Judge(StudyJudge judge, string job, bool isAfterJob)
+    {
+        var answer = isAfterJob ? judge.JudgeRelease(job) : judge.Judge(_book.FindJob(job)?.Hash ?? default);
+        return answer.Verdict == Verdict.Approved ? null : Objection.Unapproved(answer);
     }
 
     // A person can be revoked, and a study can end, while nobody writes a file at this hospital.
     private void CheckApprovalsIfOutdated()
     {
-        if (_site.Studies is null)
+        var renewed = Site.Renewed();
+        if (ReferenceEquals(renewed, Site) && Now.UtcDateTime.Date == _judgedDay)
             return;
-        var roster = Site.Security.Roster;
-        if (ReferenceEquals(roster, _judgedRoster) && Now.UtcDateTime.Date == _judgedDay)
-            return;
-        _judgedRoster = roster;
+        Site = renewed;
         _judgedDay = Now.UtcDateTime.Date;
         CheckApprovals();
     }
 
-    // A job without approval keeps no patients, no program and no stored update.
+    // A job without approval keeps no patients, no program, no links and no vector.
     private void CheckApprovals()
     {
-        if (CreateJudge() is not { } judge)
-            return;
+        var judge = CreateJudge();
         foreach (var job in _jobs.Values.ToArray())
         {
-            var answer = judge.Judge(_book.FindJob(job.Name)?.Hash ?? default);
-            if (answer.Verdict == Verdict.Approved)
-                continue;
-            job.Revoke(answer);
-            Leave(job);
+            if (judge is not null && Judge(judge, job.Name, job.IsAfterJob) is { } objection)
+                Leave(job, objection);
+            else if (judge?.GrantPermit(_book.FindJob(job.Name)!).Snapshot is { } rows && rows != job.Permit.Snapshot)
+                Leave(job, new Objection(DropReason.NeedsKeys, "The study has a new snapshot at this hospital."));
+            else
+                job.Reconsider();
         }
     }
 
-    /// <summary>Null without <see cref="HospitalSite.Studies"/>.</summary>
-    internal StudyJudge? CreateJudge() =>
-        _site.Studies is { Reader: var reader } ? new StudyJudge(reader, _book, _site.Describe(Now)) : null;
-
-    /// <summary>The permit of a job that the judge has approved; null without a judge.</summary>
-    internal Permit? FindPermit(string job) => CreateJudge()?.GrantPermit(_book.FindJob(job)!);
+    // Null without studies. The roster must be the one that the sessions get.
+    private StudyJudge? CreateJudge()
+    {
+        if (Site.Studies is not { Reader: var reader })
+            return null;
+        return new StudyJudge(reader, _book, Site.Describe(Now) with { Roster = Site.Security.Roster });
+    }
 
     private void AskInbox(StudyProtocol.IQuestion question, Peer hub)
     {
@@ -221,81 +217,24 @@ public sealed class HospitalMachine : StateMachine
         Effects.Forward(_inbox, question, hub);
     }
 
-    private void OnRoundMessage(RoundProtocol.IRoundMessage message, Peer sender)
-    {
-        if (_jobs.TryGetValue(message.Id.Job, out var job))
-            job.Receive(message, sender);
-        else if (message is RoundProtocol.SignatureWanted wanted)
-            SignModel(wanted, sender);
-        else if (message is SigningProtocol.ResultOffered result)
-            Effects.Send(sender, ResultWitness.DeclineUnknown(result, Id));
-    }
-
-    // The messages of a secure sum name their session, but not their job.
-    private void OnSessionMessage(FromCoordinator message, Peer sender)
-    {
-        var session = message.Session;
-        var job = _jobs.Values.FirstOrDefault(job => job.Owns(session, (message as RoundOpen)?.Spec));
-        if (job is not null)
-            job.Receive(message, sender);
-        else if (message is RoundOpen)
-            Withdraw(message, AbortCode.PlanMismatch, sender);
-        else if (message is not (Result or Abort))
-            Withdraw(message, AbortCode.SecretsLost, sender);
-    }
-
-    private void OnMaskerDone(MaskingTask.Outcome outcome)
-    {
-        if (outcome is MaskingTask.Failed failed)
-            LogUnexpected(failed.Place);
-        if (_jobs.GetValueOrDefault(outcome.Task.Job)?.TryTake(outcome) != true)
-            outcome.Discard();
-    }
-
-    // The write has failed, so its messages were not sent. Leave all rounds, or the hub waits for those messages.
+    // This machine ends now. Leave all rounds, or the hub waits for it.
     private void Abandon(string reason)
     {
         Effects.Error("The journal of {Hospital} refused a write: {Reason}", Id, reason);
         foreach (var job in _jobs.Values)
-            job.Withdraw();
+            job.Withdraw(new Objection(DropReason.StateNotKept, "The hospital cannot write its journal."));
     }
 
-    private Participation Join(string name)
+    /// <summary>Frees all memory of a job. Its files stay.</summary>
+    /// <param name="objection">What an open attempt hears; null if there is none.</param>
+    internal void Leave(Participation job, Objection? objection = null)
     {
-        if (_jobs.TryGetValue(name, out var known))
-            return known;
-        if (_jobs.Count >= MostJobs)
-            Leave(_jobs.Values.MinBy(job => job.LastHeard)!);
-        if (_jobs.Count == 0)
-            Effects.Repeat(new Sweep(), SweepInterval);
-        return _jobs[name] = new Participation(this, name);
-    }
-
-    /// <summary>Frees all memory of a job. The journal keeps what protects the patients.</summary>
-    internal void Leave(Participation job)
-    {
+        if (objection is not null)
+            job.Withdraw(objection);
         job.Close();
         _jobs.Remove(job.Name);
         if (_jobs.Count == 0)
             Effects.CancelTimer(new Sweep());
-    }
-
-    /// <summary>Signs a model that this hospital has computed itself. Otherwise answers without a signature.</summary>
-    internal void SignModel(RoundProtocol.SignatureWanted wanted, Peer asker)
-    {
-        var key = _site.Security.Key;
-        var signature = Ledger.Models.Supports(wanted.Claim) ? key.Sign(wanted.Claim.Statement()) : default;
-        Effects.Send(asker, new RoundProtocol.ModelSigned(wanted.Id, Id, wanted.Claim, signature));
-    }
-
-    /// <summary>Tells the hub that this hospital cannot follow a session, so that nobody waits for it.</summary>
-    internal void Withdraw(FromCoordinator message, AbortCode code, Peer aggregator)
-    {
-        var security = Site.Security;
-        if (!security.Roster.Coordinator.Verifies(message.Statement(), message.Signature))
-            return;
-        Effects.Warn("{Hospital} cannot follow a session: {Code}", Id, code);
-        Effects.Send(aggregator, new Withdrawal(message.Session, Id, code, Id, Digest.Of([])).SignedBy(security.Key));
     }
 
     /// <summary>Whether the ledger could pay for this round only with budget that is kept for another job.</summary>
@@ -303,7 +242,7 @@ public sealed class HospitalMachine : StateMachine
     {
         var others = _jobs.Values.Where(job => job.Name != request.Job).Select(job => job.Reservation)
             .OfType<ChargeRequest>().ToList();
-        if (others.Count == 0 || _site.Privacy is not { Ledger.Ledger: var ledger, Policy.Lifetime: var limit })
+        if (others.Count == 0 || Site.Privacy is not { Ledger.Ledger: var ledger, Policy.Lifetime: var limit })
             return false;
         // The trainer reports what the ledger itself refuses.
         if (ledger.Charge(request, limit, Now) is LedgerDecision.Refused)
@@ -316,33 +255,16 @@ public sealed class HospitalMachine : StateMachine
         return ledger.Charge(request, limit, Now) is LedgerDecision.Refused;
     }
 
-    /// <summary>The ledger's head for a job with noise. Hub and other hospitals remember it. So nobody can put back an
-    /// older ledger unnoticed.</summary>
-    internal SignedLedgerHead? SignLedgerHead()
+    internal void Compute(SessionTask task)
     {
-        if (_site.Privacy?.Ledger?.Ledger is not { } ledger)
-            return null;
-        return SignedLedgerHead.By(_site.Security.Key, Id, ledger.Scope, ledger.Head);
-    }
-
-    /// <summary>Deletes a session's stored messages. No more requests for them will come.</summary>
-    internal void Forget(Digest session)
-    {
-        Ledger = Ledger.Close(session);
-        Effects.Add(new DeleteMasked(session));
-    }
-
-    internal void Compute(MaskingTask task)
-    {
-        if (_masker is null)
+        if (_sessions is null)
         {
-            _masker = new Peer.Child("masker");
-            Effects.Add(new StartMasker(_masker));
+            _sessions = new Peer.Child("sessions");
+            Effects.Add(new StartSessions(_sessions));
         }
-        Effects.Send(_masker, task);
+        Effects.Send(_sessions, task);
     }
 
     internal void LogUnexpected(string place) => Effects.Error(
-        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
-        OwnFaults.Unexpected.Code(), Id, place);
+        "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", OwnFaults.Unexpected.Code(), Id, place);
 }

@@ -3,10 +3,12 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Agent;
 
@@ -19,9 +21,21 @@ namespace FedActors.Hospital.Agent;
 public sealed record HospitalSite(
     HospitalId Hospital, IHospitalData Data, SiteSecurity Security, AnalysisFactory Analyses)
 {
-    /// <summary>Takes each vector instead of the masks. Only a simulation can set it, because no message carries such a
-    /// vector. The hospital then neither folds sums nor signs results.</summary>
-    public IUnmaskedSums? Unmasked { get; init; }
+    /// <summary>Keeps each job's keys, state and result.</summary>
+    public IJobStore Store { get; init; } = new MemoryJobStore();
+
+    /// <summary>Makes the protection of one job's vectors. Only a large simulation sets another one.</summary>
+    public Func<ISumProtection> Protect { get; init; } = () => new BlindSums();
+
+    /// <summary>Lets the hospitals of one process fold each sum once. Only a simulation sets this.</summary>
+    public IFoldCache? Folds { get; init; }
+
+    /// <summary>Returns whether the officer has accepted the result with this SHA-256. Null if the officer does not
+    /// review results.</summary>
+    public Func<Digest, bool>? Review { get; init; }
+
+    /// <summary>The one job of a simulated hospital that has no <see cref="Studies"/>.</summary>
+    public Permit? FixedPermit { get; init; }
 
     /// <summary>
     /// The data officer's rules and the privacy ledger. Null if the hospital takes part in no job with noise.
@@ -50,17 +64,26 @@ public sealed record HospitalSite(
     }
 
     /// <summary>This site under changed rules.</summary>
-    public HospitalSite With(SitePrivacy privacy)
+    public HospitalSite With(SitePrivacy privacy) =>
+        this with { Privacy = privacy, Security = Security with { WithoutNoise = privacy.Policy.WithoutNoise } };
+
+    /// <summary>This hospital as a party of the protocol.</summary>
+    public Signer ToSigner() => new(Hospital, Security.Key, Security.Roster, Security.Random);
+
+    /// <summary>The ledger's head for a job with noise; null without a ledger. Hub and other hospitals remember it. So
+    /// nobody can put back an older ledger unnoticed.</summary>
+    public SignedLedgerHead? SignLedgerHead()
     {
-        var masking = Security.Policy with { WithoutNoise = privacy.Policy.WithoutNoise };
-        return this with { Privacy = privacy, Security = Security with { Policy = masking } };
+        if (Privacy?.Ledger?.Ledger is not { } ledger)
+            return null;
+        return SignedLedgerHead.By(Security.Key, Hospital, ledger.Scope, ledger.Head);
     }
 
     /// <summary>What <see cref="StudyJudge"/> must know, under the rules that this site has.</summary>
     public SiteFacts Describe(DateTimeOffset now)
     {
         var security = Renewed().Security;
-        var facts = new SiteFacts(Hospital, security.Roster, security.Policy.WithoutNoise, now) { Limits = Updates };
+        var facts = new SiteFacts(Hospital, security.Roster, security.WithoutNoise, now) { Limits = Updates };
         return Privacy is null ? facts : facts with
         {
             Limits = Privacy.Policy.Updates,
@@ -123,23 +146,13 @@ public sealed record SitePrivacy(
     }
 }
 
-/// <summary>Adds the vectors of simulated hospitals as they are. Thread-safe.</summary>
-public interface IUnmaskedSums
-{
-    /// <summary>Adds one hospital's vector to the sum of an attempt.</summary>
-    void Add(RoundId attempt, HospitalId hospital, int wordBits, ReadOnlySpan<byte> vector);
-}
-
 /// <summary>A hospital's settings for secure sums.</summary>
 /// <param name="Key">The hospital's signing key.</param>
 /// <param name="Roster">The members that the hospital trusts.</param>
-/// <param name="Policy">The hospital's conditions for every round.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>
-/// <param name="Spool">Keeps masked vectors until the hub confirms them.</param>
-/// <param name="Agreements">Only for simulated hospitals: shares their key agreements.</param>
+/// <param name="WithoutNoise">Which jobs without noise the hospital takes part in.</param>
 public sealed record SiteSecurity(
-    SiteKey Key, Roster Roster, MaskingPolicy Policy, IRandomSource Random, ISpool Spool,
-    SharedAgreements? Agreements = null)
+    SiteKey Key, Roster Roster, IRandomSource Random, WithoutNoise WithoutNoise = WithoutNoise.AnyHospitals)
 {
     /// <summary>Returns the current roster. Null if the members never change.</summary>
     public Func<Roster>? Newest { get; init; }

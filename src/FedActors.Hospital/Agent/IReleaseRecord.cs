@@ -1,5 +1,6 @@
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Agent;
 
@@ -15,4 +16,9 @@ public interface IReleaseRecord
     /// <returns>The entry's link. It depends on all entries so far, and reveals nothing about them.</returns>
     /// <exception cref="FaultException">The entry was not written. What it describes must not happen.</exception>
     Digest Append(ReleaseEntry entry);
+
+    /// <summary>What the record says about the newest round of a job.</summary>
+    /// <param name="job">As <see cref="JobTerms.FullName"/>.</param>
+    /// <exception cref="FaultException">The record cannot be read.</exception>
+    LastRelease FindLast(string job);
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -23,48 +22,52 @@ namespace FedActors.Hospital.Agent;
 /// <param name="log">Writes a line to the hospital's own log.</param>
 public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
 {
-    /// <summary>Machine → trainer. Answered by a <see cref="Result"/>. An offer that only asks gets all
-    /// checks, but no update and no charge.</summary>
+    /// <summary>Machine → trainer. Answered by a <see cref="Result"/>.</summary>
     /// <param name="Stop">Cancelled once nobody needs the update any more.</param>
-    public sealed record Train(RoundProtocol.RoundOffered Offer, RoundTask Round, CancellationToken Stop)
+    public sealed record Train(Offer Offer, RoundTask Round, Permit Permit, CancellationToken Stop)
     {
-        /// <inheritdoc cref="Request.Permit"/>
-        public Permit? Permit { get; init; }
+        /// <summary>If true, the task gets all checks, but no update and no charge.</summary>
+        public bool AsksOnly { get; init; }
+
+        /// <summary>Whether the hospital has kept its vector from an earlier attempt. It is only recorded again.
+        /// </summary>
+        public bool HasVector { get; init; }
     }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
     public sealed record Close;
 
     /// <summary>Trainer → machine. How training for a round ended.</summary>
-    public abstract record Result(RoundProtocol.RoundOffered Offer);
+    public abstract record Result(Train Task);
 
     /// <summary>
     /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the only answer. So
     /// a problem with their values shows only in the masked sum.
     /// </summary>
-    public sealed record Trained(RoundProtocol.RoundOffered Offer, byte[] Update) : Result(Offer);
+    /// <param name="Update">Null if the task <see cref="Train.HasVector"/>.</param>
+    public sealed record Trained(Train Task, byte[]? Update) : Result(Task);
 
     /// <summary>Data, program and ledger allow the round that the offer asks about.</summary>
-    public sealed record Ready(RoundProtocol.RoundOffered Offer) : Result(Offer);
+    public sealed record Ready(Train Task) : Result(Task);
 
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
-    public sealed record Refused(RoundProtocol.RoundOffered Offer, PrivacyRefusal Reason) : Result(Offer);
+    public sealed record Refused(Train Task, PrivacyRefusal Reason) : Result(Task);
 
     /// <summary>The job has lost its approval while it waited. Nothing was computed.</summary>
-    public sealed record Unapproved(RoundProtocol.RoundOffered Offer, StudyProtocol.Answer Answer) : Result(Offer);
+    public sealed record Unapproved(Train Task, StudyProtocol.Answer Answer) : Result(Task);
 
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
-    public sealed record Unfit(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
+    public sealed record Unfit(Train Task, Fault Fault) : Result(Task);
 
     /// <summary>The release record takes no entry. No update may leave.</summary>
-    public sealed record NotRecorded(RoundProtocol.RoundOffered Offer, Fault Fault) : Result(Offer);
+    public sealed record NotRecorded(Train Task, Fault Fault) : Result(Task);
 
     /// <summary>The round ended before the training finished.</summary>
-    public sealed record Cancelled(RoundProtocol.RoundOffered Offer) : Result(Offer);
+    public sealed record Cancelled(Train Task) : Result(Task);
 
     /// <summary>An unexpected exception before any patient was read.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
-    public sealed record Failed(RoundProtocol.RoundOffered Offer, string Reason) : Result(Offer);
+    public sealed record Failed(Train Task, string Reason) : Result(Task);
 
     private readonly HashSet<string> _notes = [];                               // logged for the open job
     private OpenJob? _job;
@@ -79,32 +82,34 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     public async ValueTask<Result> RunAsync(Train task)
     {
         if (task.Stop.IsCancellationRequested)
-            return new Cancelled(task.Offer);
+            return new Cancelled(task);
         var readiness = await PrepareAsync(task);
         if (readiness.Fault is { } fault)
         {
             await CloseAsync();
-            return new Unfit(task.Offer, fault);
+            return new Unfit(task, fault);
         }
         // A round that cannot be recorded must cost no privacy budget.
         if (TryRecord(releases => releases.Check()) is { } unusable)
-            return new NotRecorded(task.Offer, unusable);
+            return new NotRecorded(task, unusable);
         RoundPrivacy? privacy = null;
         if (task.Round.Step.Noise is not null)
         {
             var rules = ReadPrivacy();
             privacy = rules?.ForRound(site.Security.Key.Public);
             if (privacy is null)
-                return new Refused(task.Offer, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
-            if (task.Permit is not null && !rules!.AllowsRepeats)
+                return new Refused(task, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
+            if (!rules!.AllowsRepeats)
                 privacy = privacy with { JobDelta = task.Round.Run.Job.Privacy.Delta };
         }
-        if (task.Offer.AsksOnly)
+        if (task.AsksOnly)
             return CheckLedger(task, privacy);
         if (BeginJob(task) is { } objection)
-            return new Unapproved(task.Offer, objection);
+            return new Unapproved(task, objection);
         if (privacy is not null && Charge(task, privacy) is { } refusal)
-            return new Refused(task.Offer, refusal);
+            return new Refused(task, refusal);
+        if (task.HasVector)
+            return Release(task, update: null);
         return await AnswerAsync(task, readiness, privacy?.Noise);
     }
 
@@ -125,7 +130,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         if (site.Studies is not { } studies)
             return null;
         // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
-        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Offer.Job.Hash)
+        if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Round.Run.Hash)
             return null;
         StudyProtocol.Answer? answer = null;
         try
@@ -133,11 +138,11 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             studies.Book.Write(book =>
             {
                 var judge = new StudyJudge(studies.Reader, book, site.GatherFacts());
-                answer = judge.Judge(task.Offer);
+                answer = judge.Judge(task.Offer.Id.Job, task.Round.Run.Hash);
                 if (answer.Verdict != Verdict.Approved || book.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 // If the officer has just renewed the snapshot, this ends the job.
-                return judge.Begin(job, task.Offer.Job.Hash) with { Snapshot = task.Permit!.Snapshot };
+                return judge.Begin(job, task.Round.Run.Hash) with { Snapshot = task.Permit.Snapshot };
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }
@@ -148,11 +153,10 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    private Result CheckLedger(Train task, RoundPrivacy? privacy)
+    private static Result CheckLedger(Train task, RoundPrivacy? privacy)
     {
-        var refusal = privacy?.Compare(task.Offer, site.Hospital)
-            ?? privacy?.Try(task.Round.Price(task.Offer.Id));
-        return refusal is null ? new Ready(task.Offer) : new Refused(task.Offer, refusal);
+        var refusal = privacy?.Try(task.Round.Price(task.Offer.Id));
+        return refusal is null ? new Ready(task) : new Refused(task, refusal);
     }
 
     // A refusal is not remembered: the hospital may have corrected its data before the next attempt.
@@ -160,13 +164,13 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     {
         try
         {
-            var snapshot = task.Permit?.Snapshot ?? default;
-            if (_job?.Hash != task.Offer.Job.Hash || _job.Snapshot != snapshot)
+            var snapshot = task.Permit.Snapshot;
+            if (_job?.Hash != task.Round.Run.Hash || _job.Snapshot != snapshot)
             {
                 await CloseAsync();
                 _notes.Clear();
                 var data = await site.Data.OpenAsync(task.Round.Run, snapshot, default);
-                _job = new OpenJob(task.Offer.Job.Hash, snapshot, data);
+                _job = new OpenJob(task.Round.Run.Hash, snapshot, data);
             }
 
             var readiness = await PrepareStepAsync(_job, task.Round.Step);
@@ -195,9 +199,6 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // Each new attempt at a round is charged again.
     private PrivacyRefusal? Charge(Train task, RoundPrivacy privacy)
     {
-        if (privacy.Compare(task.Offer, site.Hospital) is { } disputed)
-            return disputed;
-
         var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
         if (decision is LedgerDecision.Refused refused)
             return refused.Reason;
@@ -216,7 +217,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             Progress = Watch(id),
         };
 
-        UpdateBuffers.Settle(task.Round.State.Weights.Bytes);                   // the last round's model and sum
+        LargeGarbage.Collect(task.Round.State.Weights.Bytes);                   // the last round's model and sum
         var update = UpdateBuffers.Rent(code.Bytes);
         try
         {
@@ -229,28 +230,24 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         catch (OperationCanceledException)
         {
             UpdateBuffers.Return(update);
-            return new Cancelled(task.Offer);
+            return new Cancelled(task);
         }
         return Release(task, update);
     }
 
     // Every update passes here before it leaves the hospital. So the release record misses none.
-    private Result Release(Train task, byte[] update)
+    private Result Release(Train task, byte[]? update)
     {
-        var fault = TryRecord(
-            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, update.Length)));
-        if (fault is not null)
+        var bytes = task.Round.Code.Bytes;
+        if (TryRecord(
+            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, bytes))) is { } fault)
         {
-            UpdateBuffers.Return(update);
-            return new NotRecorded(task.Offer, fault);
+            UpdateBuffers.Return(update ?? []);
+            return new NotRecorded(task, fault);
         }
-        UpdateBuffers.Settle(update.Length);
-        if (site.Unmasked is not { } sums)
-            return new Trained(task.Offer, update);
 
-        sums.Add(task.Offer.Id, site.Hospital, task.Round.Code.RingBits, update);
-        UpdateBuffers.Return(update);
-        return new Trained(task.Offer, Update: []);
+        LargeGarbage.Collect(bytes);
+        return new Trained(task, update);
     }
 
     private Fault? TryRecord(Action<IReleaseRecord> use)
@@ -292,7 +289,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             + "job.secure-aggregation.range. The job has noise, so the hub does not get this warning",
         TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
 
-    private void LogCharge(RoundProtocol.RoundOffered offer, PrivacyLedger ledger)
+    private void LogCharge(Offer offer, PrivacyLedger ledger)
     {
         var limit = ReadPrivacy()!.Policy.Lifetime;
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);

@@ -22,6 +22,9 @@ public enum ReleaseKind
 
     /// <summary>The record comes from a backup, so entries may be missing before this one.</summary>
     Gap = 4,
+
+    /// <summary>The hospital has rejected a sum that failed its check.</summary>
+    Rejection = 5,
 }
 
 /// <summary>One entry of a hospital's release record. It holds no value of a patient. A part that does not apply is
@@ -49,7 +52,12 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <summary>The length of the vector.</summary>
     public long? Bytes { get; init; }
 
-    /// <summary>The other hospitals that the hub invited to the sum.</summary>
+    /// <summary>The hash of the state that the vector answers. Exports leave it out, because it could confirm a guess
+    /// of a sum.</summary>
+    public string? State { get; init; }
+
+    /// <summary>The other hospitals that the hub invited to the sum. For a rejection: all hospitals that the sum names,
+    /// if a sum of the round may have these.</summary>
     public ImmutableArray<string> Partners { get; init; } = [];
 
     /// <summary>The bound for all vectors of the job together, rounded up. Null without noise.</summary>
@@ -66,7 +74,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     {
         var offer = task.Offer;
         var run = task.Round.Run;
-        var entry = Begin(ReleaseKind.Vector, offer.Id.Job, task.Permit) with
+        var entry = Begin(ReleaseKind.Vector, task.Permit) with
         {
             Round = offer.Id.Round,
             Attempt = offer.Id.Attempt,
@@ -74,7 +82,8 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Step = task.Round.Step.Name,
             Noise = EnumText.Of(run.Job.Privacy.Mode),
             Bytes = bytes,
-            Partners = [.. offer.Cohort.Where(other => other != hospital).Select(other => $"{other}")],
+            State = $"{task.Round.State.Hash}",
+            Partners = [.. offer.Invited.Where(other => other != hospital).Select(other => $"{other}")],
         };
         if (!run.Job.HasNoise)
             return entry;
@@ -84,10 +93,20 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     }
 
     /// <summary>The entry for the hospital's signature of a result.</summary>
-    /// <param name="job">As <see cref="RoundId.Job"/>.</param>
     /// <param name="statement">What the signature says, in words.</param>
-    public static ReleaseEntry DescribeSignature(string job, Permit permit, string statement) =>
-        Begin(ReleaseKind.Signature, job, permit) with { Note = statement };
+    public static ReleaseEntry DescribeSignature(Permit permit, string statement) =>
+        Begin(ReleaseKind.Signature, permit) with { Note = statement };
+
+    /// <summary>The entry that tells the officer of a rejected sum.</summary>
+    public static ReleaseEntry DescribeRejection(Permit permit, RoundId id, ImmutableArray<HospitalId> hospitals) =>
+        Begin(ReleaseKind.Rejection, permit) with
+        {
+            Round = id.Round,
+            Attempt = id.Attempt,
+            Partners = [.. hospitals.Select(hospital => $"{hospital}")],
+            Note = $"{SumFaults.SecaggBadSum.Code()}: The hub has sent a false sum for round {id.Round}. The hospital "
+                + "has not used it. Tell the federation's office.",
+        };
 
     /// <summary>The entry for a deleted snapshot.</summary>
     /// <param name="officer">Empty if the node deleted the snapshot by itself.</param>
@@ -103,14 +122,6 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
                 + "What left the hospital after that backup is missing in this record.",
         };
 
-    // The hub's name of a job begins with the name of its study.
-    private static ReleaseEntry Begin(ReleaseKind kind, string job, Permit? permit)
-    {
-        if (permit is null)
-            return new ReleaseEntry(kind, Person: "", Study: "", job, Snapshot: "");
-        var study = permit.Study.Plan.Name;
-        if (job.StartsWith($"{study}.", StringComparison.Ordinal))
-            job = job[(study.Length + 1)..];
-        return new ReleaseEntry(kind, permit.Job.Author, study, job, $"{permit.Snapshot}");
-    }
+    private static ReleaseEntry Begin(ReleaseKind kind, Permit permit) =>
+        new(kind, permit.Job.Author, permit.Study.Plan.Name, permit.Job.Job.Terms.Name, $"{permit.Snapshot}");
 }

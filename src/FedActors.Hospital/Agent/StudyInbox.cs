@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;

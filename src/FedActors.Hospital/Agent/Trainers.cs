@@ -37,7 +37,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
             effects.Info("{Hospital} trains {RoundId} after {Other}. node.hospital.programs-at-once is {Limit}",
                 hospital, task.Offer.Id, running.Task.Offer.Id, programsAtOnce);
         turn.IsAnnounced = true;
-        effects.Repeat(new ReminderDue(turn.Job), task.Offer.Job.Terms.Cohort.Deadline / RemindersPerDeadline);
+        effects.Repeat(new ReminderDue(turn.Job), task.Round.Run.Job.Cohort.Deadline / RemindersPerDeadline);
         Remind(turn.Job);
     }
 
@@ -69,7 +69,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
 
     public void OnAnswered(JobTrainer.Result result)
     {
-        if (_trainers.TryGetValue(result.Offer.Id.Job, out var trainer))
+        if (_trainers.TryGetValue(result.Task.Offer.Id.Job, out var trainer))
             trainer.Running = null;
         StartWaiting();
     }
@@ -142,6 +142,6 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
 
         public string Job => task.Offer.Id.Job;
 
-        public bool IsProgram => !task.Offer.AsksOnly && task.Round.Shape.MayQueue;
+        public bool IsProgram => !task.AsksOnly && !task.HasVector && task.Round.Run.Limits.RunsProgram;
     }
 }

@@ -36,8 +36,8 @@ public sealed class TrainingWorker : ReceiveActor
     // Reply, or the agent waits forever.
     protected override void PreRestart(Exception reason, object message)
     {
-        if (message is JobTrainer.Train { Offer: var offer })
-            Sender.Tell(new JobTrainer.Failed(offer, UnexpectedError.Locate(reason)));
+        if (message is JobTrainer.Train task)
+            Sender.Tell(new JobTrainer.Failed(task, UnexpectedError.Locate(reason)));
         base.PreRestart(reason, message);
     }
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Studies;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 

@@ -5,7 +5,6 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using static FedActors.Protocol.Messages.StudyProtocol;
@@ -19,6 +18,8 @@ namespace FedActors.Hospital.Approvals;
 /// </summary>
 public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts site)
 {
+    private bool DemandsAll => site.WithoutNoise == WithoutNoise.SameHospitals;
+
     /// <summary>The answer about a study or a job, by its hash.</summary>
     public Answer Judge(Digest request)
     {
@@ -26,7 +27,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return new Answer(request, Verdict.Pending,
                 "This hospital cannot read its decisions, so it releases nothing.", HospitalFaults.StudyBookUnusable);
         if (book.FindStudy(request) is { } study)
-            return JudgeStudy(study) with { Readers = ListReaders(study) };
+            return JudgeStudy(study) with { Readers = ListReaders(study), NeedsAll = DemandsAll };
         // The hub may have the same job with the signature of a newer key.
         if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
             return JudgeJob(job);
@@ -34,25 +35,22 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             "This hospital has no such request from a current researcher.", JobFaults.SignerUnknown);
     }
 
-    /// <summary>The answer to an offer. It also checks that the hub has changed nothing.</summary>
-    public Answer Judge(RoundProtocol.RoundOffered offer)
+    /// <summary>The answer about a job that is about to read patients.</summary>
+    /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
+    public Answer Judge(string name, Digest plan)
     {
-        var job = book.FindJob(offer.Id.Job);
+        var job = book.FindJob(name);
         var answer = Judge(job?.Hash ?? default);
-        if (job is null || answer.Verdict != Verdict.Approved)
-            return answer;
-        var study = book.GetStudy(job).Plan;
-        if (offer.Job.Identity != job.Signed.Job.Identity || !offer.Job.IsIntact)
-            return Refuse(
-                job, JobFaults.OfferNotSigned, $"The offer is not the job that {job.Signed.Author} signed.");
-        if (offer.Cohort.Except(study.Hospitals).Any())
-            return Refuse(job, JobFaults.OfferNotSigned, "The offer invites hospitals that are not in the study.");
-        if (job.Begun is { } begun && begun.Plan != offer.Job.Hash)
+        if (answer.Verdict == Verdict.Approved && job!.Begun is { } begun && begun.Plan != plan)
             return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
-        if (answer.NeedsAll && !offer.Cohort.SequenceEqual(study.Hospitals))
-            return Refuse(job, JobFaults.SameHospitalsOnly,
-                "Without noise, this hospital takes part only with all hospitals of the study.");
         return answer;
+    }
+
+    /// <summary>Whether the people of a job's study may get its result. This does not need the job's author.</summary>
+    public Answer JudgeRelease(string name)
+    {
+        var answer = Judge(book.FindJob(name)?.Signed.Study ?? default);
+        return answer.Verdict == Verdict.Approved ? JudgePolicyFile(book.FindJob(name)!) ?? answer : answer;
     }
 
     /// <summary>The permit of a job that <see cref="Judge(Digest)"/> has approved.</summary>
@@ -63,7 +61,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     }
 
     /// <summary>The event that begins an approved job.</summary>
-    /// <param name="plan">The hash of the offered plan.</param>
+    /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
     public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
     {
         var begun = new StudyEvent.JobBegun(
@@ -132,12 +130,12 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
                 + "replaced. A job of another name gets the new ones.");
         if (JudgeRestore(job, study) is { } doubt)
             return doubt;
-        if (site.PolicyFault is not null)
-            return Wait(
-                job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+        if (JudgePolicyFile(job) is { } unusable)
+            return unusable;
         try
         {
-            return JudgeNoise(job, study) ?? JudgeAmendment(job, study) ?? Approve(job);
+            return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeAmendment(job, study)
+                ?? new Answer(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
@@ -145,6 +143,16 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Refuse(job, e.Faults[0].Number, e.Faults[0].What);
         }
     }
+
+    private Answer? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
+        ? null
+        : Wait(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+
+    // The hub schedules by the outline, and shows it to operators.
+    private Answer? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline
+        ? null
+        : Refuse(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
+            + "the version of FedActors that this hospital has.");
 
     private Answer? JudgeRestore(JobEntry job, StudyEntry study)
     {
@@ -178,6 +186,11 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Refuse(job, PrivacyFaults.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
         if (site.Limits is { } limits && PolicyRules.CheckRows(limits, Read(job).Limits).Refusal is { } refusal)
             return Refuse(job, refusal.Number, $"{refusal.What} {refusal.Fix}");
+        // The first sum of an exact job may leave out hospitals too.
+        if (DemandsAll && !job.Signed.NeedsAll)
+            return Refuse(job, JobFaults.SameHospitalsOnly, "Without noise, this hospital takes part only with all "
+                + "hospitals of the study, but the job allows fewer. Submit it under another name while this hospital "
+                + "is connected.");
         return null;
     }
 
@@ -194,11 +207,6 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return Wait(job, JobFaults.ApprovalPending,
             $"The study has not planned this job{concern}, so it waits for the data officer.");
     }
-
-    private Answer Approve(JobEntry job) => new(job.Hash, Verdict.Approved)
-    {
-        NeedsAll = site.WithoutNoise == WithoutNoise.SameHospitals && !Read(job).HasNoise,
-    };
 
     private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>
         new(job.Hash, Verdict.Pending, reason, number);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Transport;
@@ -39,9 +38,8 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
 
     public Task FetchAsync(Download file, CancellationToken stop) => files.FetchAsync(file, stop);
 
-    public Task SendAsync(
-        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-        CancellationToken stop) => files.SendAsync(name, from, total, pieceAt, stop);
+    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
+        files.SendAsync(name, total, pieceAt, stop);
 
     public void Dispose() => files.Dispose();
 }

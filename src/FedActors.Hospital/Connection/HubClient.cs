@@ -4,7 +4,6 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Runtime.Serialization;
 using System.Security.Cryptography.X509Certificates;
-using FedActors.Core.Faults;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -117,11 +116,9 @@ public sealed class HubClient : IHubClient
         await file.ReadAsync(body, total, () => patience.CancelAfter(Patience), patience.Token);
     }, stop);
 
-    public Task SendAsync(
-        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-        CancellationToken stop)
+    public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop)
     {
-        var next = from;
+        var next = 0L;
         return RepeatAsync(() => next, async () =>
         {
             while (true)
@@ -330,9 +327,7 @@ public sealed class HubClient : IHubClient
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     /// <summary>The rest of a file, read piece by piece while it is sent.</summary>
-    private sealed class Pieces(
-        long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-        CancellationTokenSource patience)
+    private sealed class Pieces(long from, long total, Func<long, ByteString> pieceAt, CancellationTokenSource patience)
         : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
@@ -340,7 +335,7 @@ public sealed class HubClient : IHubClient
             for (var next = from; next < total;)
             {
                 patience.CancelAfter(Patience);
-                var piece = await pieceAt(next, patience.Token);
+                var piece = pieceAt(next);
                 await stream.WriteAsync(piece.AsMemory(), patience.Token);
                 next += piece.Length;
             }

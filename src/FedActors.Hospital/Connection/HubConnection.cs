@@ -1,7 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Faults;
-using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -102,9 +100,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private DateTimeOffset _marked;
 
     /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
-    public HubConnection(Settings settings, IActorRef agent, ModelCaches models, string downloads)
+    public HubConnection(Settings settings, IActorRef agent, string downloads)
     {
-        (_settings, _inboxProps) = (settings, Akka.Actor.Props.Create<HubInbox>(settings, agent, models, downloads));
+        _settings = settings;
+        _inboxProps = Akka.Actor.Props.Create<HubInbox>(settings, agent, downloads);
         _inbox = Context.ActorOf(_inboxProps);
         Receive<Answered>(FetchMembersFirst);
         Receive<Fetched>(OnFetched);
@@ -119,8 +118,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Settings settings, IActorRef agent, ModelCaches models, string downloads) =>
-        Akka.Actor.Props.Create<HubConnection>(settings, agent, models, downloads);
+    public static Props Props(Settings settings, IActorRef agent, string downloads) =>
+        Akka.Actor.Props.Create<HubConnection>(settings, agent, downloads);
 
     protected override void PreStart() => Connect();
 

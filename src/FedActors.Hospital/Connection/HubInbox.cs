@@ -1,15 +1,18 @@
+using System.Text;
 using Akka.Actor;
-using FedActors.Core.Steps;
+using Akka.Event;
 using FedActors.Hospital.Agent;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// Passes the hub's messages to a hospital's agent, and the agent's answers to the connection. The messages of each job
-/// go through that job's <see cref="JobInbox"/>, so one job's download delays no other job. The inbox is replaced when
-/// the hub restarts. Parent: the <see cref="HubConnection"/>. Children: a <see cref="JobInbox"/> for each job.
+/// Passes the hub's messages to a hospital's agent, and the agent's answers to the connection. It moves each large
+/// <see cref="Payload"/> as a file. A job has one download and one upload at a time, and delays no other job. The inbox
+/// is replaced when the hub restarts. Parent: the <see cref="HubConnection"/>. Children: none.
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {
@@ -17,89 +20,199 @@ internal sealed class HubInbox : ReceiveActor
     /// <param name="Conversation">Stands for the hub's actor that asked.</param>
     public sealed record Letter(long Conversation, IWireMessage Message);
 
-    /// <summary>Job's inbox → inbox. The job is closed, and the job's inbox has nothing left to do.</summary>
-    /// <param name="Letters">How many letters the job's inbox has got.</param>
-    public sealed record Drained(string Job, long Letters);
+    private sealed record Answer(Letter Letter) : INoSerializationVerificationNeeded;
 
-    private sealed record Answer(Letter Letter);
+    /// <param name="Bytes">Null if the file did not arrive.</param>
+    private sealed record Fetched(Transfer Transfer, byte[]? Bytes, Exception? Failure)
+        : INoSerializationVerificationNeeded;
 
-    // The hub's word that a job is closed can get lost.
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromDays(1);
+    private sealed record Uploaded(Transfer Transfer) : INoSerializationVerificationNeeded;
 
+    private const int PieceBytes = 1 << 18;
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubConnection.Settings _settings;
     private readonly IActorRef _agent;
-    private readonly ModelCaches _models;
-    private readonly string _downloads;
-    private readonly Dictionary<string, OpenJob> _jobs = [];
+    private readonly string _folder;
+    private readonly Dictionary<string, Transfer> _downloads = [];
+    private readonly Dictionary<string, Transfer> _uploads = [];
 
     /// <param name="downloads">The folder for unfinished downloads.</param>
-    public HubInbox(HubConnection.Settings settings, IActorRef agent, ModelCaches models, string downloads)
+    public HubInbox(HubConnection.Settings settings, IActorRef agent, string downloads)
     {
         _settings = settings;
         _agent = agent;
-        _models = models;
-        _downloads = downloads;
-        foreach (var job in models.Jobs)
-            Open(job);
+        _folder = downloads;
         Receive<Letter>(Route);
-        Receive<Answer>(answer => Context.Parent.Tell(answer.Letter));
-        Receive<Drained>(drained =>
-        {
-            if (_jobs.GetValueOrDefault(drained.Job)?.Letters == drained.Letters)
-                Close(drained.Job);
-        });
+        Receive<Answer>(answer => Send(answer.Letter));
+        Receive<Fetched>(OnFetched);
+        Receive<Uploaded>(done => End(_uploads, done.Transfer));
     }
 
-    /// <summary>The sender that the agent sees for a letter. Answers to it go back into the same conversation.
-    /// </summary>
-    public static IActorRef CreateRelay(IActorRef inbox, long conversation) => new Relay(inbox, conversation);
+    protected override void PostStop()
+    {
+        foreach (var transfer in _downloads.Values.Concat(_uploads.Values))
+            transfer.Stop.Cancel();
+    }
 
-    // Only the messages of a round need files. Those of a secure session name no job, and follow the agent's answers.
     private void Route(Letter letter)
     {
-        if (letter.Message is not RoundProtocol.IRoundMessage { Id.Job: var name })
+        switch (letter.Message)
         {
-            _agent.Tell(letter.Message, CreateRelay(Self, letter.Conversation));
-            return;
+            case SessionProtocol.FileWanted wanted:
+                BeginUpload(wanted);
+                return;
+            case ICarriesPayload message when message.GetPayload() is { IsInMemory: false } payload:
+                if (payload is { IsLarge: true, File: not null })
+                    BeginDownload(new Transfer(letter.Conversation, message));
+                return;
+            // A transfer of an attempt that is over would only delay the next one.
+            case RoundProtocol.AttemptClosed or RoundProtocol.JobClosed:
+                var id = ((IRoundMessage)letter.Message).Id;
+                if (_uploads.GetValueOrDefault(id.Job) is { } upload && !id.IsBefore(upload.Message.Id))
+                    End(_uploads, upload);
+                if (letter.Message is RoundProtocol.JobClosed)
+                    CloseDownloads(id);
+                break;
         }
-        if (!_jobs.TryGetValue(name, out var job))
-        {
-            CloseSilentJobs();
-            job = Open(name);
-        }
-        _jobs[name] = job with { Letters = job.Letters + 1, LastHeard = _settings.Clock.GetUtcNow() };
-        job.Inbox.Tell(letter);
+        _agent.Tell(letter.Message, new Relay(Self, letter.Conversation));
     }
 
-    private OpenJob Open(string job)
+    // The hub asks for the file when it has the message.
+    private void Send(Letter answer)
     {
-        var props = Props.Create<JobInbox>(job, _settings, _agent, _models.Open(job), NameFolder(job));
-        return _jobs[job] = new OpenJob(Context.ActorOf(props), 0, _settings.Clock.GetUtcNow());
+        if (answer.Message is not ICarriesPayload message || !message.GetPayload().IsLarge)
+        {
+            Context.Parent.Tell(answer);
+            return;
+        }
+
+        if (message.GetPayload().File is null)
+        {
+            Task.Run(() => new Answer(answer with { Message = message.With(message.GetPayload().Name()) })).PipeTo(
+                Self);
+            return;
+        }
+
+        _uploads.GetValueOrDefault(message.Id.Job)?.Stop.Cancel();
+        _uploads[message.Id.Job] = new Transfer(answer.Conversation, message);
+        Context.Parent.Tell(answer with { Message = message.With(message.GetPayload().WithoutBytes()) });
+    }
+
+    // The hub's last request counts, because the hub knows which bytes it has.
+    private void BeginUpload(SessionProtocol.FileWanted wanted)
+    {
+        if (_uploads.Values.FirstOrDefault(upload => upload.File == wanted.File) is not { } known)
+            return;
+        known.Stop.Cancel();
+        var transfer = _uploads[known.Message.Id.Job] = new Transfer(known.Conversation, known.Message);
+        Task.Run(() => UploadAsync(transfer)).PipeTo(
+            Self, success: () => new Uploaded(transfer), failure: _ => new Uploaded(transfer));
+    }
+
+    private async Task UploadAsync(Transfer transfer)
+    {
+        var bytes = transfer.Message.GetPayload().Bytes.AsMemory();
+        var progress = LogProgress($"Uploading a file of {transfer.Message.Id}");
+        try
+        {
+            await _settings.Hub.SendAsync(transfer.File, bytes.Length, ReadPiece, transfer.Stop.Token);
+        }
+        catch (HubException trouble)
+        {
+            _log.Warning("A file of {RoundId} did not reach the hub: {Fault}", transfer.Message.Id, trouble.Fault);
+        }
+
+        ByteString ReadPiece(long offset)
+        {
+            var length = (int)Math.Min(PieceBytes, bytes.Length - offset);
+            progress.Report(offset + length, bytes.Length);
+            return ByteString.Own(bytes.Slice((int)offset, length));
+        }
+    }
+
+    private void BeginDownload(Transfer transfer)
+    {
+        var job = transfer.Message.Id.Job;
+        if (_downloads.GetValueOrDefault(job) is { } running && running.File == transfer.File)
+        {
+            running.Conversation = transfer.Conversation;
+            running.Message = transfer.Message;
+            return;
+        }
+
+        _downloads.GetValueOrDefault(job)?.Stop.Cancel();
+        if (!_downloads.ContainsKey(job) && _downloads.Count >= HospitalMachine.MostJobs)
+            return;
+        _downloads[job] = transfer;
+        var progress = LogProgress($"Downloading a file of {transfer.Message.Id}");
+        var file = new Download(NameFolder(job), transfer.File, _settings.Clock) { Progress = progress };
+        Task.Run(() => DownloadAsync(file, transfer.Stop.Token)).PipeTo(Self,
+            success: bytes => new Fetched(transfer, bytes, Failure: null),
+            failure: e => new Fetched(transfer, Bytes: null, e));
+    }
+
+    // A cancelled download keeps its saved part. A restarted hub offers the same file again.
+    private async Task<byte[]> DownloadAsync(Download file, CancellationToken stop)
+    {
+        try
+        {
+            await _settings.Hub.FetchAsync(file, stop);
+        }
+        catch (InvalidDataException)
+        {
+            file.End();
+            throw;
+        }
+        return file.End() ?? throw new InvalidDataException("The file arrived damaged.");
+    }
+
+    // Without its file, the message is lost. The hub's deadline then ends the attempt.
+    private void OnFetched(Fetched fetched)
+    {
+        var transfer = fetched.Transfer;
+        if (!End(_downloads, transfer))
+            return;
+        if (fetched.Bytes is { } bytes)
+            _agent.Tell(
+                transfer.Message.With(Payload.Own(bytes, transfer.File)), new Relay(Self, transfer.Conversation));
+        else
+            _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure!.GetBaseException().Message);
+    }
+
+    private void CloseDownloads(RoundId next)
+    {
+        if (_downloads.GetValueOrDefault(next.Job) is { } download && next.IsBefore(download.Message.Id))
+            return;
+        if (_downloads.Remove(next.Job, out var ended))
+            ended.Stop.Cancel();
+        Download.DeleteFolder(NameFolder(next.Job));
+    }
+
+    // False if a newer transfer has replaced this one.
+    private static bool End(Dictionary<string, Transfer> transfers, Transfer transfer)
+    {
+        transfer.Stop.Cancel();
+        var job = transfer.Message.Id.Job;
+        return transfers.GetValueOrDefault(job) == transfer && transfers.Remove(job);
     }
 
     // The hub chooses the job's name, so the name is no safe path.
-    private string NameFolder(string job) =>
-        Path.Combine(_downloads, Digest.Of(System.Text.Encoding.UTF8.GetBytes(job)).ToString()[..16]);
+    private string NameFolder(string job) => Path.Combine(_folder, $"{Digest.Of(Encoding.UTF8.GetBytes(job))}"[..16]);
 
-    private void CloseSilentJobs()
+    private TransferProgress LogProgress(string activity) =>
+        new(activity, line => _log.Info("{Progress}", line), _settings.Clock);
+
+    private sealed class Transfer(long conversation, ICarriesPayload message)
     {
-        var now = _settings.Clock.GetUtcNow();
-        foreach (var (name, job) in _jobs.OrderBy(pair => pair.Value.LastHeard).ToArray())
-        {
-            if (now - job.LastHeard > LongestSilence || _jobs.Count >= HospitalMachine.MostJobs)
-                Close(name);
-        }
-    }
+        public long Conversation { get; set; } = conversation;
 
-    private void Close(string name)
-    {
-        _jobs.Remove(name, out var job);
-        _models.Forget(name);
-        Context.Stop(job!.Inbox);
-        Download.DeleteFolder(NameFolder(name));
-    }
+        public ICarriesPayload Message { get; set; } = message;
 
-    private sealed record OpenJob(IActorRef Inbox, long Letters, DateTimeOffset LastHeard);
+        public Digest File { get; } = message.GetPayload().File!.Value;
+
+        public CancellationTokenSource Stop { get; } = new();
+    }
 
     /// <summary>Represents one of the hub's actors at the hospital. It is no actor, so it needs no end: a round of two
     /// days can still answer after thousands of other conversations.</summary>

@@ -16,11 +16,8 @@ public interface IHubClient : IDisposable
 
     /// <summary>Sends a file to the hub, which has requested it. After an interruption, continues with the first byte
     /// that the hub misses.</summary>
-    /// <param name="from">The first byte that the hub wants.</param>
     /// <param name="pieceAt">Returns the bytes from an offset on, at least one.</param>
-    Task SendAsync(
-        Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-        CancellationToken stop);
+    Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop);
 }
 
 /// <summary>Why the hub cannot be reached, or refuses a request.</summary>

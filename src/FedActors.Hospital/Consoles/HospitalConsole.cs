@@ -135,10 +135,26 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
             InputFaults.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
     };
 
+    private ReleaseFile Releases => field ??= new(Started.Data, clock);
+
     private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
 
     private IResult ShowInbox(Visit visit) => visit.Show<InboxPage>(
-        "Inbox", new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings));
+        "Inbox",
+        new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings, HasRejection));
+
+    // The page of releases explains a record that cannot be read.
+    private bool HasRejection(string job)
+    {
+        try
+        {
+            return Releases.FindLast(job).HasRejected;
+        }
+        catch (FaultException)
+        {
+            return false;
+        }
+    }
 
     private IResult ShowStudy(Visit visit, string study) =>
         visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds, HasFindings));
@@ -166,7 +182,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private ReleaseListing ReadReleases(string? study, bool keepsEntries)
     {
         var listing = new ReleaseListing(study, job: null) { KeepsEntries = keepsEntries };
-        listing.Read(new ReleaseFile(Started.Data, clock));
+        listing.Read(Releases);
         return listing;
     }
 

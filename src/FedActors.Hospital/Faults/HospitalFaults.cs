@@ -80,11 +80,8 @@ public static class HospitalFaults
     /// <remedy>Give each node its own folder, or stop the other process.</remedy>
     public static readonly FaultNumber NodeFolderInUse = new(7029, ExitCode.Failed);
 
-    /// <summary>The hub and a hospital know different keys for the hospitals of a round, so the hospital has declined
-    /// the round. This can happen once, when one of them is revoked or gets a new key. <c>doctor</c> warns with this
-    /// number if the hub has an older members file than the hospital.</summary>
-    /// <remedy>If it happens again, give the hub the newest file with <c>fedactors members push</c>. No restart is
-    /// needed.</remedy>
+    /// <summary><c>doctor</c> has found that the hub has an older members file than the hospital.</summary>
+    /// <remedy>Give the hub the newest file with <c>fedactors members push</c>. No restart is needed.</remedy>
     public static readonly FaultNumber MembersDiffer = new(7040, ExitCode.BadInput);
 
     /// <summary>The clock of this machine is wrong or may become wrong. <c>fedactors doctor</c> reports this if the
@@ -156,6 +153,12 @@ public static class HospitalFaults
     /// <c>releases.jsonl</c> and <c>releases.head</c> from the data folder to an archive. The node needs no
     /// restart.</remedy>
     public static readonly FaultNumber ReleaseRecordDamaged = new(8201, ExitCode.VerificationFailed);
+
+    /// <summary>A hospital cannot read or write the folder <c>jobs</c> in its data folder. It holds each job's keys,
+    /// state and result. The hospital releases nothing for that job.</summary>
+    /// <remedy>Free some disk space, and check that the node's user may use the folder. The node needs no
+    /// restart.</remedy>
+    public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
 
     /// <summary>The hospital was restored from a backup. Its ledger may lack charges, so nothing leaves the
     /// hospital.</summary>

@@ -266,10 +266,12 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
 
     private static IEnumerable<string> DescribeReaders(StudyReview review)
     {
-        yield return $"The results: {Join(review.Plan.People)}, and whoever administers the hub's machine. They may "
-            + "publish them. Results have no figures of single hospitals, unless a job above says BY HOSPITAL.";
-        yield return "The totals of all hospitals, with small counts that results hide: the hub, and the nodes of the "
-            + "study's hospitals.";
+        yield return $"The results: {Join(review.Plan.People)}, and the study's hospitals. They may publish them. "
+            + "Results have no figures of single hospitals, unless a job above says BY HOSPITAL.";
+        yield return "The totals of all hospitals, with small counts that results hide: the nodes of the study's "
+            + "hospitals.";
+        yield return "The hub reads the jobs, with any start weights or score that they bring. It reads no total and "
+            + "no result, unless one of the study's hospitals runs it or helps it.";
         yield return "This hospital's own sums: nobody. But if most other hospitals help the hub, or if only this "
             + "hospital has a value, the totals reveal them. The remaining risks below may name another way.";
     }
@@ -298,15 +300,15 @@ public sealed record ApprovalPage(string Study, string Verdict, ImmutableArray<A
                 + "Epsilon bounds what the other jobs reveal about a patient.";
             yield break;
         }
-        yield return "Without noise, nothing bounds what a job reveals. One crafted filter, two similar jobs, or a hub "
-            + "that forges a sum can reveal a patient. No minimum count prevents this. So read each job above, and "
-            + "approve only people whom you trust.";
+        yield return "Without noise, nothing bounds what a job reveals. One crafted filter, two similar jobs, or a "
+            + "hospital that steers a sum can reveal a patient. No minimum count prevents this. So read each job "
+            + "above, and approve only people whom you trust.";
         yield return "A model can reveal the patients that it was trained on. After gradient steps without noise, it "
             + "can contain all their rows. Epsilon does not cover jobs without noise.";
         yield return rule == WithoutNoise.SameHospitals
             ? "Your policy lets a sum without noise open only if it holds all hospitals of the study."
-            : "Your policy lets a sum open while some hospitals are missing. The hub can then subtract two sums, "
-                + "and so learn this hospital's own.";
+            : "Your policy lets a sum open while some hospitals are missing. Another hospital can then subtract two "
+                + "sums, and so learn this hospital's own.";
     }
 
     private static HospitalPolicy? TryReadPolicy(StudyReview review)

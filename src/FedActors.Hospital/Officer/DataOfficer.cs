@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using FedActors.Analyses;
-using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -151,6 +151,8 @@ public sealed class DataOfficer
         if (isApproved)
             RequireSeen(Glance(name), entry);
         _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
+        if (!isApproved)
+            DeleteJobFiles(Find(_book.ReadOrThrow(), name), confirmed: DateTimeOffset.UnixEpoch);
     }
 
     /// <summary>Records that the node's ledger and holdout key belong to other patients than the former ones.</summary>
@@ -215,6 +217,20 @@ public sealed class DataOfficer
     {
         foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
             _book.Write(book => Delete(Find(book, study.Plan.Name), snapshot, confirmed));
+        DeleteJobFiles(study, confirmed);
+    }
+
+    // A job's keys would open recorded sums. Its result stays longer, so that the hospital signs no second one.
+    private void DeleteJobFiles(StudyEntry study, DateTimeOffset confirmed)
+    {
+        var folder = new JobFolder(Path.Combine(_node.Data, JobFolder.Name));
+        var isApproved = study.FindVerdict(confirmed) == Verdict.Approved;
+        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<JobFile>() : [JobFile.Keys, JobFile.State];
+        foreach (var job in study.Jobs.Where(job => !isApproved || job.Decision is { IsApproved: false }))
+        {
+            foreach (var file in files)
+                folder.Delete(job.Name, file);
+        }
     }
 
     private StudyEvent.SnapshotDeleted? Delete(StudyEntry study, Digest snapshot, DateTimeOffset confirmed)

@@ -192,6 +192,7 @@ public sealed class ReleaseListing(string? study, string? job)
         private readonly SortedSet<string> _sums = new(StringComparer.Ordinal);
         private readonly OrderedDictionary<string, int> _steps = [];
         private readonly List<string> _signatures = [];
+        private readonly List<string> _rejections = [];
         private DateTimeOffset _last;
         private long _bytes;
 
@@ -207,9 +208,9 @@ public sealed class ReleaseListing(string? study, string? job)
             _last = line.Time;
             _people.Add(entry.Person);
             _snapshots.Add(Shorten(entry.Snapshot));
-            if (entry.Kind == ReleaseKind.Signature)
+            if (entry.Kind is ReleaseKind.Signature or ReleaseKind.Rejection)
             {
-                _signatures.Add($"{entry.Note}");
+                (entry.Kind == ReleaseKind.Signature ? _signatures : _rejections).Add($"{entry.Note}");
                 return;
             }
             _columns.UnionWith(entry.Columns);
@@ -231,6 +232,8 @@ public sealed class ReleaseListing(string? study, string? job)
             yield return new("partners", NameSome(_partners));
             foreach (var signature in _signatures)
                 yield return new("signed", signature);
+            foreach (var rejection in _rejections)
+                yield return new("REJECTED", rejection);
         }
 
         private static string DescribeProtection(ReleaseEntry entry) => entry.Epsilon is { } epsilon

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
-using FedActors.Core.Faults;
 using FedActors.Data;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;

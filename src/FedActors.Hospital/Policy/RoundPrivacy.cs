@@ -1,7 +1,8 @@
+using System.Collections.Immutable;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
@@ -18,14 +19,15 @@ public sealed record RoundPrivacy(
 
     /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
     /// charge stops.</summary>
-    public PrivacyRefusal? Compare(RoundProtocol.RoundOffered offer, HospitalId hospital)
+    public PrivacyRefusal? Compare(ImmutableArray<SignedLedgerHead> heads, HospitalId hospital)
     {
-        foreach (var head in offer.Ledgers.Where(head => head.Hospital == hospital))
+        foreach (var head in heads.Where(head => head.Hospital == hospital))
         {
             if (Ledger.Witness(head, OwnKey, Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
                 return disputed.Reason;
         }
-        return null;
+        // Otherwise the witnesses would leave the job, and the hospital with the old ledger would stay.
+        return Ledger.Refusal;
     }
 
     /// <summary>Why the ledger would refuse this charge now; null if it would accept. Charges nothing.</summary>

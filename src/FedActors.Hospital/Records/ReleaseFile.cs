@@ -25,6 +25,9 @@ public sealed class ReleaseFile : IReleaseRecord
     private readonly string _folder;
     private readonly TimeProvider _clock;
     private readonly AppendOnlyFile<ReleaseEntry> _file;
+    private readonly Lock _reading = new();
+    private readonly Dictionary<string, LastRelease> _lastByJob = [];
+    private FileHead _read;
 
     /// <param name="folder">The node's data folder.</param>
     public ReleaseFile(string folder, TimeProvider clock)
@@ -53,6 +56,17 @@ public sealed class ReleaseFile : IReleaseRecord
     /// <inheritdoc/>
     public Digest Append(ReleaseEntry entry) => Use("written", () => _file.Append(_clock.GetUtcNow(), entry)).Link;
 
+    /// <inheritdoc/>
+    /// <remarks>Reads only the entries that are new since the last call.</remarks>
+    public LastRelease FindLast(string job)
+    {
+        lock (_reading)
+        {
+            Use("read", ReadNewEntries);
+            return _lastByJob.GetValueOrDefault(job, LastRelease.None);
+        }
+    }
+
     /// <summary>Records that a snapshot is deleted. Call this before the deletion.</summary>
     /// <param name="officer">Empty if the node deletes the snapshot by itself.</param>
     /// <exception cref="FaultException">FA-8200, FA-8201: the entry was not written.</exception>
@@ -72,6 +86,29 @@ public sealed class ReleaseFile : IReleaseRecord
     /// <inheritdoc cref="Verify" path="/exception"/>
     /// <exception cref="IOException">The copy cannot be written.</exception>
     public void CopyTo(ReleaseFile copy) => _file.CopyTo(copy._file, Verify(_ => { }));
+
+    private FileHead ReadNewEntries()
+    {
+        var from = _read;
+        _read = default;
+        if (from == default)
+            _lastByJob.Clear();
+        try
+        {
+            return _read = _file.Read(from, line => Remember(line.Entry));
+        }
+        // The officer may have begun a new record.
+        catch (InvalidDataException) when (from != default)
+        {
+            return ReadNewEntries();
+        }
+    }
+
+    private void Remember(ReleaseEntry entry)
+    {
+        var job = $"{entry.Study}.{entry.Job}";
+        _lastByJob[job] = _lastByJob.GetValueOrDefault(job, LastRelease.None).After(entry);
+    }
 
     private FileHead Use(string verb, Func<FileHead> use)
     {

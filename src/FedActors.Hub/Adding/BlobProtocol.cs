@@ -1,17 +1,18 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hub.Adding;
 
 /// <summary>
-/// A hub's actors ↔ the store that keeps models, results and running sums by their SHA-256:
+/// A hub's actors ↔ the store that keeps large sums, results and start weights by their SHA-256:
 /// <code>
 ///   requester                               store
 ///      │ ── Put ──────────────────────────▶ │
 ///      │ ◀────────────────── Stored, Failed │
 ///      │ ── Get ──────────────────────────▶ │
 ///      │ ◀────────── Found, Missing, Failed │
-///      │ ── Prune, Remove ────────────────▶ │   no answer
+///      │ ── Prune ────────────────────────▶ │   no answer
 /// </code>
 /// </summary>
 public static class BlobProtocol
@@ -19,34 +20,38 @@ public static class BlobProtocol
     /// <summary>
     /// Requester → store. The answer is <see cref="Stored"/> once the bytes are durable, or <see cref="Failed"/>.
     /// </summary>
-    public sealed record Put(Digest Name, ImmutableArray<byte> Bytes)
+    public sealed record Put(Digest Name, ByteString Bytes, OwnedBlobs Owner)
     {
-        /// <summary>Set if the bytes are a model: its job, and the earlier models to keep.</summary>
-        public OwnedBlobs? Models { get; init; }
+        public static Put Of(Payload payload, OwnedBlobs owner) =>
+            new(payload.Name().File!.Value, payload.Bytes, owner);
     }
 
     /// <summary>As <see cref="Put"/>, for bytes that need not fit in memory.</summary>
     /// <param name="Content">A file at its beginning. The requester closes it after the answer.</param>
-    public sealed record PutFile(Digest Name, Stream Content, OwnedBlobs Models);
+    public sealed record PutFile(Digest Name, Stream Content, OwnedBlobs Owner);
 
     /// <summary>
-    /// The models of one job. The write that stores a new model also deletes the job's models that are no longer
+    /// The blobs of one owner. The write that stores a new blob also deletes the owner's blobs that are no longer
     /// needed. So it also removes what a crash left behind.
     /// </summary>
-    /// <param name="Journal">The job's journal. If another job has the same model, its bytes are kept.</param>
-    /// <param name="Needed">The earlier models to keep.</param>
+    /// <param name="Journal">Names the owner. If another owner has the same blob, its bytes are kept.</param>
+    /// <param name="Needed">The earlier blobs to keep.</param>
     public sealed record OwnedBlobs(string Journal, ImmutableArray<Digest> Needed)
     {
-        /// <summary>The running sums of a job. A new sum replaces all earlier ones.</summary>
-        public static OwnedBlobs Sums(string job) => new($"sums-{job}", []);
+        /// <summary>The committed sums of a job.</summary>
+        public static OwnedBlobs Sums(string journal) => new($"sums-{journal}", []);
 
-        /// <summary>The findings of a job's state. They hold open sums.</summary>
-        public static OwnedBlobs Findings(string journal) => new($"findings-{journal}", []);
+        /// <summary>The masked sum of a job's guarded attempt. A new one replaces all earlier ones.</summary>
+        public static OwnedBlobs RunningSums(string job) => new($"running-{job}", []);
     }
 
-    /// <summary>Requester → store. Deletes the models that these owners no longer need, and gives the free space back
+    /// <summary>Requester → store. Deletes the blobs that these owners no longer need, and gives the free space back
     /// to the file system. There is no answer.</summary>
     public sealed record Prune(ImmutableArray<OwnedBlobs> Owners);
+
+    /// <summary>The form of a payload in a journal. A large one is only named, and must be in the store.</summary>
+    public static Payload Strip(Payload payload) =>
+        payload.IsLarge ? payload.WithoutBytes() : Payload.Of(payload.Bytes);
 
     public sealed record Stored(Digest Name);
 
@@ -59,11 +64,6 @@ public static class BlobProtocol
 
     /// <summary>The blob does not exist, or its bytes do not match its name.</summary>
     public sealed record Missing(Digest Name);
-
-    /// <summary>Requester → store. The owner no longer needs this blob. Unless another owner has it, the store deletes
-    /// it during the next <see cref="Put"/>, or when the store stops. There is no answer.</summary>
-    /// <param name="Journal">The owner, as in <see cref="OwnedBlobs"/>.</param>
-    public sealed record Remove(string Journal, Digest Name);
 
     /// <summary>The database could not be read or written.</summary>
     public sealed record Failed(Digest Name, string Reason);

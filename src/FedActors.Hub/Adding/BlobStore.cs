@@ -3,15 +3,15 @@ using System.Data.Common;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 using FedActors.Runtime.Storage;
 using static FedActors.Hub.Adding.BlobProtocol;
 
 namespace FedActors.Hub.Adding;
 
 /// <summary>
-/// Stores models and running sums by their SHA-256, in the journal's database. The actor has its own dispatcher,
+/// Stores large payloads by their SHA-256, in the journal's database. The actor has its own dispatcher,
 /// because it waits for the disk. A blob lies in rows of one megabyte, because a database copies a whole row several
 /// times. Parent: none. Children: none.
 /// </summary>
@@ -25,54 +25,34 @@ public sealed class BlobStore : ReceiveActor
     // The connection stays open, because closing it would delete a database in memory.
     private DbConnection? _connection;
 
-    // SQLite allows one writer at a time. A journal that finds the database busy waits 150 ms before it tries again. A
-    // deletion is never urgent, so it waits until this store writes anyway.
-    private readonly HashSet<Remove> _unneeded = [];
-
     public BlobStore(StateDatabase database)
     {
         _database = database;
-        Receive<Put>(put => Store(put.Name, put.Models,
-            new MemoryStream(ImmutableCollectionsMarshal.AsArray(put.Bytes)!, writable: false)));
-        Receive<PutFile>(put => Store(put.Name, put.Models, put.Content));
+        Receive<Put>(put => Store(put.Name, put.Owner, OpenBytes(put.Bytes)));
+        Receive<PutFile>(put => Store(put.Name, put.Owner, put.Content));
         Receive<Get>(get => Try(get.Name, isWrite: false, connection =>
             Read(connection, get.Name) is { } bytes && Digest.Of(bytes) == get.Name
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
                 : new Missing(get.Name)));
         Receive<Prune>(FreeSpace);
-        Receive<Remove>(remove => _unneeded.Add(remove));
     }
 
     public static Props Props(StateDatabase database) =>
         Akka.Actor.Props.Create<BlobStore>(database).WithDispatcher("fedactors.storage-dispatcher");
 
-    protected override void PostStop()
-    {
-        using var connection = _connection;
-        if (_unneeded.Count == 0 || connection is not { State: ConnectionState.Open })
-            return;
-        try
-        {
-            using var transaction = connection.BeginTransaction();
-            DeleteUnneeded(connection);
-            transaction.Commit();
-        }
-        catch (DbException)
-        {
-            // The blobs only take space.
-        }
-    }
+    protected override void PostStop() => _connection?.Dispose();
 
-    private void Store(Digest name, OwnedBlobs? models, Stream content) => Try(name, isWrite: true, connection =>
+    private static MemoryStream OpenBytes(ByteString bytes) => MemoryMarshal.TryGetArray(bytes.AsMemory(), out var part)
+        ? new MemoryStream(part.Array!, part.Offset, part.Count, writable: false)
+        : new MemoryStream(bytes.Span.ToArray());
+
+    private void Store(Digest name, OwnedBlobs owner, Stream content) => Try(name, isWrite: true, connection =>
     {
         using var transaction = connection.BeginTransaction();
-        DeleteUnneeded(connection);
         // Delete first, so that the new blob can use the space of the old ones.
-        if (models is not null)
-            AddModel(connection, models, name);
+        AddModel(connection, owner, name);
         Insert(connection, name, content);
         transaction.Commit();
-        _unneeded.Clear();
         return new Stored(name);
     });
 
@@ -99,7 +79,7 @@ public sealed class BlobStore : ReceiveActor
             connection.Command("SELECT sum(length(bytes)) FROM blobs WHERE sha256 = @name", ("@name", name));
         if (measure.ExecuteScalar() is not long length || length > Array.MaxLength)
             return null;
-        UpdateBuffers.Settle(length);
+        LargeGarbage.Collect(length);
         var bytes = new byte[length];
         using var command =
             connection.Command("SELECT bytes FROM blobs WHERE sha256 = @name ORDER BY part", ("@name", name));
@@ -121,17 +101,15 @@ public sealed class BlobStore : ReceiveActor
             var connection = Connect();
             using (var transaction = connection.BeginTransaction())
             {
-                DeleteUnneeded(connection);
                 foreach (var owner in prune.Owners)
                     DeleteOtherModels(connection, owner);
                 transaction.Commit();
             }
-            _unneeded.Clear();
             _database.Shrink(connection);
         }
         catch (DbException e)
         {
-            Context.GetLogger().Warning("Old models could not be deleted, and still take space: {Reason}", e.Message);
+            Context.GetLogger().Warning("Old sums could not be deleted, and still take space: {Reason}", e.Message);
         }
     }
 
@@ -141,12 +119,6 @@ public sealed class BlobStore : ReceiveActor
             return _connection;
         _connection?.Dispose();
         return _connection = _database.Connect();
-    }
-
-    private void DeleteUnneeded(DbConnection connection)
-    {
-        foreach (var (journal, name) in _unneeded)
-            Delete(connection, journal, $"{name}");
     }
 
     // Another job may have the same bytes.

@@ -1,26 +1,18 @@
-using FedActors.Core.Steps;
-
 namespace FedActors.Hub.Adding;
 
 /// <summary>What the machines of a hub can look up.</summary>
-/// <param name="Models">The newest states of the jobs. Hospitals download them from here.</param>
 /// <param name="Identity">The hub's signing key and the roster.</param>
-/// <param name="Analyses">Builds the analysis of a job. The hospitals must have the same.</param>
-public sealed record HubContext(
-    IHospitalView Hospitals, ModelCaches Models, HubIdentity Identity, AnalysisFactory Analyses)
+public sealed record HubContext(IHospitalView Hospitals, HubIdentity Identity)
 {
-    /// <summary>Returns an empty stream for updates that do not fit in memory. The caller disposes it.</summary>
-    public Func<Stream> CreateScratch { get; init; } = () => new MemoryStream();
+    public const long UsualKeptSumBytes = 4L << 30;
 
     /// <summary>How long a job rests after its first failed attempt. Later pauses are longer.</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns whether another node of the hub can open secure sums now.</summary>
-    public Func<bool> HasAggregatorNode { get; init; } = () => false;
+    /// <summary>The most bytes of large sums that a job keeps for hospitals that are behind.</summary>
+    public long KeptSumBytes { get; init; } = UsualKeptSumBytes;
 
-    /// <summary>
-    /// If at least this many masks must be removed from a sum of large vectors, the aggregator node removes them. Then
-    /// sending the sum there and back costs this node less than removing the masks itself.
-    /// </summary>
-    public int MasksWorthMoving { get; init; }
+    /// <summary>Without masks, hospitals agree on no keys, a direct attempt may lose some of them, and one signs the
+    /// result. The hospitals of nodes always use masks.</summary>
+    public bool HospitalsUseMasks { get; init; } = true;
 }

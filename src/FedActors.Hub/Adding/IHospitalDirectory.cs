@@ -12,6 +12,11 @@ public interface IHospitalDirectory : IHospitalView
     /// <summary>Sends the message. Returns false if the hospital is not attached.</summary>
     bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender);
 
+    /// <inheritdoc cref="Adding.AllowFiles"/>
+    void AllowFiles(string job, long mostBytes)
+    {
+    }
+
     /// <summary>From now on, <see cref="IHospitalView.Suspended"/> holds exactly these hospitals.</summary>
     void Suspend(ImmutableHashSet<HospitalId> hospitals) { }
 }

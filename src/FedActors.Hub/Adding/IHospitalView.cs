@@ -19,8 +19,9 @@ public interface IHospitalView
     /// </summary>
     bool IsGone(HospitalId hospital) => false;
 
-    /// <summary>How far the hospitals have downloaded the job's newest open sum, in bytes.</summary>
-    long CountSumBytesSent(string job) => 0;
+    /// <summary>How far the files of a job have come, in both directions. It grows while a transfer makes progress.
+    /// </summary>
+    long CountBytesMoved(string job) => 0;
 
     /// <summary>The hospitals that an operator has left out of the rounds.</summary>
     ImmutableHashSet<HospitalId> Suspended => [];

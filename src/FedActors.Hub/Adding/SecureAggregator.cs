@@ -1,27 +1,26 @@
 using Akka.Actor;
 using FedActors.Protocol.Machines;
+using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Adding;
 
-/// <summary>Runs the secure session of one attempt: see <see cref="SecureSumMachine"/>. It has no journal. Parent:
-/// RoundSupervisor, which journals for it. Children: none.</summary>
-public sealed class SecureAggregator(HubServices hub) : UntypedActor, IWithTimers
+/// <summary>Adds the vectors of one attempt: see <see cref="AggregatorMachine"/>. It has no journal. Parent:
+/// RoundSupervisor, or a seat on another node. Children: none.</summary>
+public sealed class SecureAggregator()
+    : MachineActor(new AggregatorMachine(), TimeProvider.System, new MachineHost(Context))
 {
-    private readonly StateMachine _machine = hub.CreateAggregator(hub.ToContext());
-    private readonly HubMachineHost _host = new(Context, hub);
+    private bool _hasBegun;
 
-    public ITimerScheduler Timers { get; set; } = null!;
+    /// <summary>The actor has its own dispatcher, because large sums take much processor time.</summary>
+    public static Props Props() =>
+        Akka.Actor.Props.Create<SecureAggregator>().WithDispatcher("fedactors.aggregation-dispatcher");
 
-    /// <summary>The actor has its own dispatcher, because unmasking after dropouts takes much processor time.</summary>
-    public static Props Props(HubServices hub) =>
-        Akka.Actor.Props.Create<SecureAggregator>(hub).WithDispatcher("fedactors.aggregation-dispatcher");
-
+    // The last sum is garbage of the size of this one, which the collector would notice late.
     protected override void OnReceive(object message)
     {
-        var (input, sender) = _host.Translate(message);
-        foreach (var effect in _machine.Handle(input, sender, hub.Clock.GetUtcNow()).Effects)
-            _host.CarryOut(effect, Timers);
+        if (message is AggregationProtocol.AddVector first && !_hasBegun)
+            LargeGarbage.Collect(first.Vector.Words.Length);
+        _hasBegun = true;
+        base.OnReceive(message);
     }
-
-    protected override void PostStop() => _machine.Dispose();
 }

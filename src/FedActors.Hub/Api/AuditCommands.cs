@@ -52,10 +52,13 @@ internal static class AuditCommands
     private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancel)
     {
         var audited = await hub.AskAsync<SchedulerProtocol.Audited>(new SchedulerProtocol.AuditWanted(job), cancel);
-        var hasModel = (await hub.RecordsAsync(job, cancel)).Committed.Any(record => record.Iteration > 0);
-        if (hasModel)
-            await hub.ReadModelAsync(job, cancel);
-        return new JobAudit(job, audited.Links, hasModel);
+        var result = await hub.FindResultAsync(await hub.JobAsync(job, cancel), cancel);
+        if (result is not null)
+        {
+            await hub.LoadAsync(result.Result.Content, cancel);
+            await hub.LoadAsync(result.Model, cancel);
+        }
+        return new JobAudit(job, audited.Links, result is not null);
     }
 
     private static FaultException DescribeMissingLink(VerifyAudit request)
@@ -71,12 +74,12 @@ internal static class AuditCommands
     }
 
     /// <param name="Links">The link before the first round, and one for each committed round.</param>
-    private sealed record JobAudit(string Job, ImmutableArray<Digest> Links, bool HasModel)
+    private sealed record JobAudit(string Job, ImmutableArray<Digest> Links, bool HasResult)
     {
         public string[] Describe()
         {
-            var model = HasModel ? " and the newest model" : "";
-            return [$"Job {Job}: all {Links.Length - 1} committed rounds{model} are unaltered.", $"Link {Links[^1]}"];
+            var result = HasResult ? " and the result" : "";
+            return [$"Job {Job}: all {Links.Length - 1} committed rounds{result} are unaltered.", $"Link {Links[^1]}"];
         }
 
         public AuditReport.Journal Summarise() => new(Job, Verified: true, Links.Length - 1, $"{Links[^1]}");

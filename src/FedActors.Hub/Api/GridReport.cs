@@ -11,8 +11,6 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's side of <c>rounds grid</c>.</summary>
 public static class GridReport
 {
-    private const int MostPoints = 200;
-
     /// <param name="hospitals">Those of the job's study.</param>
     /// <param name="last">The last round to show; null for the newest.</param>
     public static RoundGrid Describe(
@@ -26,7 +24,7 @@ public static class GridReport
         var attempts = committed.Concat(failed).OrderBy(one => one.Id.Round).ThenBy(one => one.Id.Attempt);
         return new RoundGrid(job, [.. hospitals.Select(hospital => $"{hospital}")], records.Committed.Length,
             [.. attempts.TakeLast(Width).Select(one => one.Column)],
-            [.. ListCurves(RoundRecord.ListIterations(records.Committed)).Where(curve => curve.Points.Length > 0)]);
+            Curves: []);
     }
 
     internal static async Task<OperatorReply> AnswerAsync(
@@ -38,7 +36,7 @@ public static class GridReport
         return new OperatorReply(grid, WriteText(grid));
     }
 
-    private static Column Describe(RoundRecord record, ImmutableArray<HospitalId> hospitals)
+    private static Column Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)
     {
         const string NotInvited = "The round did not invite it. It was away or suspended, or it was not drawn.";
         var missing = hospitals.Except(record.Included).ToImmutableDictionary(
@@ -54,27 +52,6 @@ public static class GridReport
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
     private static string Explain(Dropout drop) => $"{RoundWords.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
-
-    // A round tests the model that it starts from.
-    private static IEnumerable<Curve> ListCurves(ImmutableArray<RoundRecord> rounds)
-    {
-        var sound = rounds.Where(round => round.Failed == 0);
-        yield return Thin("Training loss", sound.Select(round => (double[])[round.Iteration, round.Loss]));
-        var tested = rounds.Where(round => FindTest(round) is not null).ToList();
-        if (tested.Count == 0)
-            yield break;
-        yield return Thin($"{FindTest(tested[0])!.Name} at the hospitals",
-            tested.Select(round => (double[])[round.Iteration - 1, FindTest(round)!.Value]));
-    }
-
-    private static RoundFigure? FindTest(RoundRecord round) => round.FindFigure(RoundFigure.ByHospitals);
-
-    private static Curve Thin(string name, IEnumerable<double[]> points)
-    {
-        var known = points.Where(point => double.IsFinite(point[1])).ToList();
-        var every = known.Count / MostPoints + 1;
-        return new Curve(name, [.. known.Where((_, place) => place % every == 0 || place == known.Count - 1)]);
-    }
 
     private static string WriteText(RoundGrid grid)
     {

@@ -37,6 +37,7 @@ public static class HubCommands
             PauseJob own => JobCommands.PauseAsync(hub, own, cancel),
             ResumeJob own => JobCommands.ResumeAsync(hub, own, cancel),
             ExportJob own => JobResults.ExportAsync(hub, own, cancel),
+            ListLetters own => JobResults.ListLettersAsync(hub, own, cancel),
             ListRounds own => RoundCommands.ListAsync(hub, own, cancel),
             ShowGrid own => GridReport.AnswerAsync(hub, own, cancel),
             ShowRound own => RoundCommands.ShowAsync(hub, own, cancel),

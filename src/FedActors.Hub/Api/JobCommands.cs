@@ -1,5 +1,4 @@
 using System.Globalization;
-using FedActors.Core.Steps;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
@@ -7,7 +6,6 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
-using FedActors.Runtime.Hocon;
 using static FedActors.Hub.Api.Replies;
 using static FedActors.Runtime.Commands.OperatorRequest;
 
@@ -25,7 +23,6 @@ public static class JobCommands
         {
             WithWeights = request.WithWeights,
         };
-        await hub.ReadAheadAsync((reader, view) => ReadJob(reader, view, submit), cancel);
         var accepted = await hub.AskAsync<SchedulerProtocol.Accepted>(submit, cancel);
         var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
         if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
@@ -40,25 +37,23 @@ public static class JobCommands
         return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
     }
 
-    private static void ReadJob(RequestReader reader, SchedulerProtocol.View view, SchedulerProtocol.Submit submit)
-    {
-        if (view.Studies.FirstOrDefault(study => study.Hash == submit.Job.Study) is { } own)
-            reader.Read(own, submit.Job, submit.Where);
-    }
-
     // A job that cannot run fails within a moment. Wait that long, so that the submitter sees the reason.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
     {
         for (var look = 0; look < 4; look++)
         {
             var job = await hub.JobAsync(name, cancel);
-            if (job.Job.Fault is { } fault)
+            if (job.Job.Fault is { } fault && !IsSealed(fault))
                 throw new FaultException(fault);
             if (job.Stage != JobStage.Waiting)
                 return;
             await Task.Delay(PollInterval, hub.Clock, cancel);
         }
     }
+
+    // The researcher's program reads such a reason when it follows the job.
+    private static bool IsSealed(Fault fault) =>
+        fault.Number == SumFaults.EndedBySum || fault.What.Contains(RoundWords.SealedReason, StringComparison.Ordinal);
 
     internal static async Task<OperatorReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
     {
@@ -105,73 +100,50 @@ public static class JobCommands
         string Explain(SchedulerProtocol.JobView job) => RoundReport.Reason(view, job, storage);
     }
 
-    private static string DescribeMethod(AnalysisRun run)
-    {
-        var method = run.Limits.Method ?? run.Job.Settings.Analysis;
-        if (run.Limits.IsExact)
-            return $"Analysis: {method}, with all of its hospitals in each round";
-        return $"Analysis: {method}, with at least {run.Job.Cohort.Minimum} hospitals in each round";
-    }
+    private static string DescribeMethod(SignedJob job) => job.HasFixedHospitals
+        ? $"Analysis: {job.Outline.Method}, with all of its hospitals in each round"
+        : $"Analysis: {job.Outline.Method}, with at least {job.Job.Terms.Cohort.Minimum} hospitals in each round";
 
     internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
+        var signed = job.Job.Signed;
         var records = await hub.RecordsAsync(job.Job.Name, cancel);
-        var reason = RoundReport.Reason(await hub.ViewAsync(cancel), job, hub.Storage());
-        var lines = new List<string>
-        {
-            $"Job {job.Job.Name}: {Word(job.Stage)}",
-            $"Submitted {FormatTime(job.Job.SubmittedAt)} by {job.Job.Signed.Author}",
-        };
-        if (reason.Length > 0)
-            lines.Insert(1, reason);
-        if (job.Run is { } run)
-            lines.AddRange(
-                [DescribeMethod(run), $"Privacy: {Names.Of(run.Job.Privacy.Mode)}", $"Plan hash {run.Hash}"]);
-        lines.Add(
-            $"Committed: {records.Committed.Length} rounds. Failed attempts: {records.Failures.Length}");
-        if (records.Committed.Any(record => record.Iteration > 0))
-            lines.Add($"Newest model: {records.Committed[^1].Model}");
-        var trained = RoundRecord.ListIterations(records.Committed);
-        var result = await JobResults.DescribeAsync(hub, job, records.Committed, cancel);
-        var kept = trained.LastOrDefault(record => $"{record.Model}" == result?.WeightsSha256);
-        var round = kept?.Iteration ?? trained.Length;
-        if (round != trained.Length)
-            lines.Add($"The job keeps the model of round {round}.");
-        // A round tests the model that it starts from.
-        var tests = records.Committed.Where(record => record.Iteration <= round + 1).Select(RoundReport.Evaluation);
-        var evaluation = tests.LastOrDefault(text => text.Length > 0);
-        if (evaluation is not null)
-            lines.Add($"Tested by the hospitals: {evaluation}");
-        var warnings = result?.Warnings ?? [];
-        lines.AddRange(warnings.Select(warning => $"{warning}"));
-        var details = new JobDetails(Describe(job, reason))
+        var view = await hub.ViewAsync(cancel);
+        var details = new JobDetails(Describe(job, RoundReport.Reason(view, job, hub.Storage())))
         {
             CommittedRounds = records.Committed.Length,
             FailedAttempts = records.Failures.Length,
-            WeightsSha256 = records.Committed.LastOrDefault()?.Model.ToString(),
-            ModelRound = round,
-            Warning = warnings.IsEmpty ? null : string.Join('\n', warnings),
+            ModelRound = records.Committed.Select(round => round.Iteration).DefaultIfEmpty().Max(),
+            Warning = JobResults.FindWarning(view, job),
         };
-        return new OperatorReply(details, string.Join('\n', lines));
+        string[] lines =
+        [
+            $"Job {job.Job.Name}: {Word(job.Stage)}",
+            details.Reason,
+            $"Submitted {FormatTime(job.Job.SubmittedAt)} by {signed.Author}",
+            DescribeMethod(signed),
+            $"Privacy: {signed.Outline.Privacy}",
+            $"Plan hash {details.PlanHash}",
+            $"Committed: {details.CommittedRounds} rounds. Failed attempts: {details.FailedAttempts}",
+            details.Warning ?? "",
+        ];
+        return new OperatorReply(details, string.Join('\n', lines.Where(line => line.Length > 0)));
     }
 
     internal static async Task<OperatorReply> PrivacyAsync(
         OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
-        var jobs = view.Jobs.Where(job => job.Run is not null).Select(DescribeGuarantee);
+        var jobs = view.Jobs.Select(DescribeGuarantee);
         var ledgers = view.Ledgers.ListAll()
             .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));
         var listing = new PrivacyListing([.. jobs], [.. ledgers]);
         return new OperatorReply(listing, $"{WriteGuarantees(listing)}\n{WriteLedgers(listing)}");
     }
 
-    private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job)
-    {
-        var run = job.Run!;
-        return new(job.Job.Name, Word(job.Stage), Names.Of(run.Job.Privacy.Mode), Promise(run));
-    }
+    private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job) =>
+        new(job.Job.Name, Word(job.Stage), job.Job.Signed.Outline.Privacy, Promise(job.Job.Signed));
 
     private static string WriteGuarantees(PrivacyListing listing)
     {
@@ -192,12 +164,12 @@ public static class JobCommands
     }
 
     // The cost is rounded up, so the shown guarantee is never too strong.
-    private static string Promise(AnalysisRun run)
+    private static string Promise(SignedJob job)
     {
-        if (!run.Job.HasNoise)
+        if (!job.Outline.HasNoise)
             return "none";
-        var promise = $"{run.Price()}";
-        if (run.Job.Terms.EarlierJob is { } earlier)
+        var promise = job.Outline.Guarantee;
+        if (job.Job.Terms.EarlierJob is { } earlier)
             promise += $", plus all that the model of '{earlier}' reveals";
         return promise;
     }
@@ -215,18 +187,14 @@ public static class JobCommands
             Refused = job.Job.Fault?.Number.IsRefusal() == true,
             Fault = FindFault(job) is { } fault ? FailureReply.Reason.From(fault) : null,
             SubmittedAt = job.Job.SubmittedAt,
-            Rounds = CountRounds(job),
+            Rounds = job.Job.Signed.Outline.Rounds,
             Committed = job.Progress?.Committed,
             Since = job.Progress?.Since,
             SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
-            PlanHash = job.Run?.Hash.ToString(),
+            PlanHash = $"{job.Job.Signed.Job.Hash}",
+            NeedsAll = job.Job.Signed.NeedsAll,
         };
     }
-
-    /// <summary>The most rounds that improve the job's model; 0 if it has none, and null if the job is unknown.
-    /// </summary>
-    internal static int? CountRounds(SchedulerProtocol.JobView job) =>
-        job.Run is { } run ? run.Model?.Rounds ?? 0 : null;
 
     private static Fault? FindFault(SchedulerProtocol.JobView job)
     {

@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;

@@ -2,8 +2,6 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Akka.Actor;
-using FedActors.Core.Faults;
-using FedActors.Core.Results;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -11,6 +9,8 @@ using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
@@ -106,56 +106,31 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(closed) : job;
     }
 
-    /// <summary>Reads a new study or job before the scheduler gets it, so that the scheduler never waits for a long
-    /// text. The scheduler reports the faults.</summary>
-    public async Task ReadAheadAsync(Action<RequestReader, SchedulerProtocol.View> read, CancellationToken cancel)
-    {
-        var view = await CurrentViewAsync(cancel);
-        if (view.Reader is not { } reader)
-            return;
-        try
-        {
-            await TakeTurnAsync("read", () => Task.Run(() => read(reader, view), cancel), cancel);
-        }
-        catch (FaultException)
-        {
-            // The reader remembers the faults.
-        }
-    }
-
-    /// <summary>A job's rounds. Only a researcher gets their figures.</summary>
+    /// <summary>A job's rounds.</summary>
     /// <param name="job">The name of a job that <see cref="JobAsync"/> has found.</param>
-    public async Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel)
-    {
-        var question = new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted());
-        var records = await AskAsync<JobProtocol.JobRecords>(question, cancel);
-        if (Caller.MayReadResults)
-            return records;
-        var hidden = records.Committed.Select(round =>
-            round with { Loss = double.NaN, Figures = [], TotalWeight = 0 });
-        return records with { Committed = [.. hidden] };
-    }
+    public Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel) =>
+        AskAsync<JobProtocol.JobRecords>(new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted()), cancel);
 
-    /// <summary>The stored result; null unless the job is done.</summary>
-    public async Task<JobResult?> ResultAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
-    {
-        if (job.Stage != JobStage.Done)
-            return null;
-        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(job.Job.Name), cancel);
-        return JobResult.Parse(found.Bytes.AsSpan());
-    }
+    /// <summary>Null unless the hospitals have released a result since the job was last submitted.</summary>
+    public async Task<ReleasedResult?> FindResultAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
+        job.Job.Signers.IsEmpty ? null : (await RecordsAsync(job.Job.Name, cancel)).Result;
 
-    /// <summary>The bytes of the job's newest model. The store has checked their hash.</summary>
-    public Task<BlobProtocol.Found> ReadModelAsync(string job, CancellationToken cancel) =>
-        AskAsync<BlobProtocol.Found>(new SchedulerProtocol.Ask(job, new JobProtocol.ModelWanted()), ModelPatience,
-            cancel);
+    /// <summary>A payload of the journal with its bytes. The store has checked the hash of a large one.</summary>
+    public async Task<Payload> LoadAsync(Payload payload, CancellationToken cancel)
+    {
+        if (payload.IsInMemory)
+            return payload;
+        var wanted = new SchedulerProtocol.BlobWanted(payload.File!.Value);
+        var found = await AskAsync<BlobProtocol.Found>(wanted, ModelPatience, cancel);
+        return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
+    }
 
     /// <summary>Stores the weights that a submitted job waits for. They pass through a file, not through memory.
     /// </summary>
     /// <param name="length">The number of bytes that the sender announces.</param>
     /// <exception cref="FaultException">FA-8129: the job does not wait for these weights.</exception>
     public Task KeepStartAsync(string name, Stream weights, long? length, CancellationToken cancel) =>
-        TakeTurnAsync("upload", async () =>
+        TakeTurnAsync(async () =>
         {
             var job = (await JobAsync(name, cancel)).Job;
             if (job.CheckUpload() is { } unwanted)
@@ -165,7 +140,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             await using var file = NamelessFile.Create(Folder);
             await weights.CopyToAsync(file, cancel);
             file.Position = 0;
-            if (new Digest(await SHA256.HashDataAsync(file, cancel)) != job.GivenStart)
+            if (new Digest(await SHA256.HashDataAsync(file, cancel)) != job.Signed.Job.Terms.Weights)
                 throw RefuseWeights("The weights do not have the SHA-256 that the job names.");
             file.Position = 0;
             // The store reads the file, so the file must stay open even if the sender leaves.
@@ -190,10 +165,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private static FaultException RefuseWeights(string what) => new(new Fault(
         HubFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
 
-    // A person's costly commands of one kind run one after the other. So she cannot take all processors or much disk.
-    private async Task TakeTurnAsync(string kind, Func<Task> work, CancellationToken cancel)
+    // A person's uploads run one after the other. So she cannot take much disk.
+    private async Task TakeTurnAsync(Func<Task> work, CancellationToken cancel)
     {
-        var turn = _turns.GetOrAdd($"{kind} {Caller.Name}", _ => new SemaphoreSlim(1));
+        var turn = _turns.GetOrAdd(Caller.Name, _ => new SemaphoreSlim(1));
         await turn.WaitAsync(cancel);
         try
         {
@@ -257,10 +232,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             SchedulerProtocol.NotLeading { IsBeginning: true } => throw NotReady(),
             SchedulerProtocol.NotLeading => throw new FaultException(NotLeading()),
             BlobProtocol.Missing missing => throw new FaultException(new Fault(
-                FileFaults.BlobDamaged, $"The model {missing.Name} is missing or damaged.",
+                FileFaults.BlobDamaged, $"The stored part {missing.Name} of a result is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
             BlobProtocol.Failed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
-                $"The model cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
+                $"A result cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
             SchedulerProtocol.Refused refused => throw new FaultException(refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Hub.Faults;
+using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
@@ -11,16 +12,15 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands about rounds.</summary>
 internal static class RoundCommands
 {
+    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(3);
+
     public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Job, cancel);
         var records = await hub.RecordsAsync(job.Job.Name, cancel);
-        var rows = records.Committed.Select(record => (record.Id, Row: RoundReport.Row(record)))
-            .Concat(records.Failures.Select(failure => (failure.Id, Row: RoundReport.Row(failure))))
-            .OrderBy(row => row.Id.Round).ThenBy(row => row.Id.Attempt);
         var listing = new RoundListing(job.Job.Name,
             [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
-        var table = TextTable.Of(["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"], rows.Select(row => row.Row));
+        var table = RoundText.WriteTable(listing);
         return new OperatorReply(listing, await DescribeChoiceAsync(hub, request.Job, job, cancel) + table);
     }
 
@@ -44,8 +44,9 @@ internal static class RoundCommands
                 $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
-        var shown = RoundReport.Show(committed[round - 1]);
-        return shown with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + shown.Text };
+        var shown = RoundReport.Document(committed[round - 1]);
+        var choice = await DescribeChoiceAsync(hub, request.Job, job, cancel);
+        return new OperatorReply(shown, choice + RoundText.WritePage(shown));
     }
 
     public static async Task<OperatorReply> ExplainAsync(
@@ -68,7 +69,7 @@ internal static class RoundCommands
                     + $"{records.Committed.Length + 1}."));
         var explained = RoundReport.Explain(
             view, job, round, records, open, hub.Clock.GetUtcNow(), isLast: request.Last,
-            await JobResults.FindWarningAsync(hub, job, records, cancel));
+            JobResults.FindWarning(view, job));
         return explained with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + explained.Text };
     }
 
@@ -84,33 +85,52 @@ internal static class RoundCommands
         }
     }
 
+    // A researcher's line waits for the letter about its round. The last round has none: the result describes it.
+    private static int CountReported(JobProtocol.JobRecords records, TimeSpan? held)
+    {
+        var reported = records.Letters.Select(letter => letter.Round).DefaultIfEmpty().Max();
+        var overdue = held > LongestHold ? records.Committed.Length - 1 : 0;
+        return Math.Min(records.Committed.Length, Math.Max(reported, overdue));
+    }
+
     private static async IAsyncEnumerable<OperatorReply> FollowAsync(
         OperatorHub hub, SchedulerProtocol.JobView job, [EnumeratorCancellation] CancellationToken cancel)
     {
         var committed = 0;
         var failures = 0;
         var told = "";
+        DateTimeOffset? heldSince = null;
         while (true)
         {
             job = await hub.JobAsync(job.Job.Name, cancel);
             var records = await hub.RecordsAsync(job.Job.Name, cancel);
             for (; failures < records.Failures.Length; failures++)
                 yield return RoundReport.Line(records.Failures[failures]);
-            for (; committed < records.Committed.Length; committed++)
+            heldSince = committed < records.Committed.Length ? heldSince ?? hub.Clock.GetUtcNow() : null;
+            var isHolding = hub.Caller.MayReadResults && job.Stage == JobStage.Running;
+            var shown = isHolding
+                ? CountReported(records, hub.Clock.GetUtcNow() - heldSince)
+                : records.Committed.Length;
+            if (shown > committed)
+                heldSince = null;
+            for (; committed < shown; committed++)
                 yield return RoundReport.Line(records.Committed[committed]);
             if (job.Stage.IsOver())
             {
                 var text = $"Job {job.Job.Name}: {JobCommands.Word(job.Stage)}, {job.Job.Reason}";
-                if (await JobResults.FindWarningAsync(hub, job, records, cancel) is { } warning)
+                if (JobResults.FindWarning(await hub.ViewAsync(cancel), job) is { } warning)
                     text += $"\n{warning}";
                 yield return new OperatorReply(JobCommands.Describe(job, job.Job.Reason), text);
                 yield break;
             }
-            var now = RoundReport.Now(await hub.ViewAsync(cancel), job, await hub.RoundAsync(job, cancel),
-                hub.Storage());
-            if (now.Text != told)
+            var open = await hub.RoundAsync(job, cancel);
+            var now = RoundReport.Now(await hub.ViewAsync(cancel), job, open, hub.Storage());
+            var isInOrder = committed >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > LongestHold;
+            if (isInOrder && now.Text != told)
+            {
+                told = now.Text;
                 yield return now;
-            told = now.Text;
+            }
             await Task.Delay(JobCommands.PollInterval, hub.Clock, cancel);
         }
     }

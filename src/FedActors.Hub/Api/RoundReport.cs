@@ -1,39 +1,24 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 
 namespace FedActors.Hub.Api;
 
 /// <summary>Describes rounds as text and as replies.</summary>
 public static class RoundReport
 {
-    public static string[] Row(RoundRecord record) =>
-    [
-        Number(record.Id.Round), Number(record.Id.Attempt), Number(record.Included.Length),
-            Number(record.Dropped.Length), Loss(record),
-        $"committed{Tail(", model ", ShortenModel(record))}{Tail(", ", Failed(record))}",
-    ];
-
-    public static string[] Row(FederationEvent.AttemptFailed failure) =>
-    [
-        Number(failure.Id.Round), Number(failure.Id.Attempt), "", Number(failure.Dropped.Length), "",
-        $"failed, {failure.Number.Code()}",
-    ];
-
-    public static OperatorReply Line(RoundRecord record) => new(
-        Document(record),
-        $"Round {record.Id.Round} is committed: {record.Included.Length} hospitals in, {record.Dropped.Length} out"
-            + $", step {StepName(record)}"
-            + $"{Tail(", ", Failed(record))}{Tail(", loss ", Loss(record))}{Tail(", ", Evaluation(record))}, "
-            + $"{record.Duration.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture)} s");
+    public static OperatorReply Line(CommittedSum record)
+    {
+        var round = Document(record);
+        return new OperatorReply(round, RoundText.WriteLine(round));
+    }
 
     public static OperatorReply Line(FederationEvent.AttemptFailed failure) => new(
         Document(failure),
@@ -73,14 +58,6 @@ public static class RoundReport
                     + $"{record.Included.Length} hospitals.");
             lines.Add($"In:  {string.Join(", ", record.Included)}");
             lines.AddRange(record.Dropped.SelectMany(drop => Out(drop, view)));
-            if (record.Shortened > 0)
-                lines.Add($"{record.Shortened} hospitals scaled their update down to job.secure-aggregation.range.");
-            if (!record.TensorsBeyond.IsEmpty)
-                lines.Add($"These tensors exceeded their range: {string.Join(", ", record.TensorsBeyond)}.");
-            if (record.Failed > 0)
-                lines.Add($"The {Failed(record)}. The log of such a hospital says why.");
-            if (record.Model != default)
-                lines.Add($"Model {record.Model}");
         }
         else if (isOpen)
         {
@@ -120,55 +97,22 @@ public static class RoundReport
         return new OperatorReply(explanation, string.Join('\n', lines));
     }
 
-    /// <summary>The hospitals' evaluation in a round; empty if they did not evaluate. They test the model that the
-    /// round starts from.</summary>
-    public static string Evaluation(RoundRecord record)
+    public static CommittedRound Document(CommittedSum record) => new()
     {
-        if (record.FindFigure(RoundFigure.ByHospitals) is not { } figure || !double.IsFinite(figure.Value))
-            return "";
-        var model = record.Iteration switch
-        {
-            0 => "the final model",
-            1 => "the start model",
-            _ => $"the model of training round {record.Iteration - 1}",
-        };
-        return $"{figure.Name} {NumberText.Of(figure.Value, 4)} of {model}";
-    }
-
-    public static OperatorReply Show(RoundRecord record) => new(Document(record), string.Join('\n',
-    [
-        $"Round {record.Id.Round} of {record.Id.Job}, attempt {record.Id.Attempt}",
-        $"In:       {string.Join(", ", record.Included)}",
-        $"Out:      {(record.Dropped.IsEmpty ? "none"
-            : string.Join(", ", record.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})")))}",
-        $"Loss:     {(Loss(record) is { Length: > 0 } loss ? loss : "unknown")}{Tail(", because ", Failed(record))}"
-            + Tail("\nTested:   ", Evaluation(record)),
-        $"Records:  {record.TotalWeight}",
-        $"Up:       {record.BytesUp} bytes",
-        $"Down:     {record.BytesDown} bytes",
-        $"Took:     {record.Duration.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture)} s",
-        $"Model:    {(record.Model == default ? "none" : record.Model)}",
-    ]));
-
-    public static CommittedRound Document(RoundRecord record) => new()
-    {
+        Job = record.Id.Job,
         Round = record.Id.Round,
         Attempt = record.Id.Attempt,
-        Step = record.Step,
+        Iteration = record.Iteration,
+        Guarded = record.IsGuarded,
         Included = Replies.ListNames(record.Included),
         Dropped = [.. record.Dropped.Select(Document)],
-        Loss = HasLoss(record) ? record.Loss : null,
-        Failed = record.Failed,
-        ByHospitals = record.FindFigure(RoundFigure.ByHospitals) is { } test ? JsonElement.Parse(test.Details) : null,
-        Records = record.TotalWeight,
         BytesUp = record.BytesUp,
         BytesDown = record.BytesDown,
         DurationMs = record.Duration.TotalMilliseconds,
-        WeightsSha256 = record.Model.ToString(),
     };
 
     public static FailedAttempt Document(FederationEvent.AttemptFailed failure) => new(
-        failure.Id.Round, failure.Id.Attempt, failure.Number.Code(), failure.Reason,
+        failure.Id.Job, failure.Id.Round, failure.Id.Attempt, failure.Number.Code(), failure.Reason,
         [.. failure.Dropped.Select(Document)]);
 
     public static string Ago(DateTimeOffset? at, DateTimeOffset now) => (now - at) switch
@@ -185,11 +129,6 @@ public static class RoundReport
 
     private static DroppedHospital Document(Dropout drop) =>
         new(drop.Hospital.ToString(), drop.Phase.ToString(), drop.Reason.ToString(), drop.Detail);
-
-    private static string ShortenModel(RoundRecord record) => record.Model == default ? "" : $"{record.Model}"[..12];
-
-    private static string StepName(RoundRecord record) =>
-        record.Iteration == 0 ? record.Step : $"{record.Step} {record.Iteration}";
 
     // Groups consecutive attempts that failed for the same reason.
     private static IEnumerable<(FederationEvent.AttemptFailed First, FederationEvent.AttemptFailed Last)> Alike(
@@ -288,11 +227,11 @@ public static class RoundReport
     /// </summary>
     public static string Progress(SchedulerProtocol.JobView job, DateTimeOffset now)
     {
-        if (job is not { Progress: { } progress, Run: { Model.Rounds: > 0 and var rounds } run })
+        if (job is not { Progress: { } progress, Job.Signed.Outline: { Rounds: > 0 and var rounds } outline })
             return "";
         var each = progress.PerRound == TimeSpan.Zero ? "" : $", {Seconds(progress.PerRound)} a round";
         // An exact fit stops at convergence, far below its limit.
-        var ofAll = run.Limits.IsExact ? "" : $" of {rounds}";
+        var ofAll = outline.IsExact ? "" : $" of {rounds}";
         return job.Stage == JobStage.Running && progress.Committed < rounds
             ? $"round {progress.Committed + 1}{ofAll} for {Seconds(now - progress.Since)}{each}"
             : $"{progress.Committed}{ofAll} rounds{each}";
@@ -321,17 +260,6 @@ public static class RoundReport
 
     private static string List(ImmutableArray<HospitalId> hospitals) => hospitals.IsEmpty
         ? "none" : string.Join(", ", hospitals);
-
-    private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);
-
-    // A hospital whose training failed sends the largest loss, which would distort the mean.
-    private static bool HasLoss(RoundRecord record) => double.IsFinite(record.Loss) && record.Failed == 0;
-
-    private static string Loss(RoundRecord record) =>
-        HasLoss(record) ? record.Loss.ToString("F4", CultureInfo.InvariantCulture) : "";
-
-    private static string Failed(RoundRecord record) =>
-        record.Failed > 0 ? $"training failed at {record.Failed} of {record.Included.Length} hospitals" : "";
 
     private static string Tail(string lead, string text) => text.Length == 0 ? "" : lead + text;
 }

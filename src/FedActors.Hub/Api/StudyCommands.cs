@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using FedActors.Core.Faults;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
@@ -23,7 +22,6 @@ internal static class StudyCommands
         OperatorHub hub, ProposeStudy request, CancellationToken cancel)
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
-        await hub.ReadAheadAsync((reader, _) => reader.Check(study), cancel);
         var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study),
             cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
@@ -164,8 +162,13 @@ internal static class StudyCommands
             Ends = $"{plan.Ends:yyyy-MM-dd}",
             ProposedAt = view.ProposedAt,
             Hospitals = [.. answers],
+            NeedsAll = NeedsAll(view),
         };
     }
+
+    // A hospital that has not kept the study says nothing of its policy.
+    private static bool NeedsAll(SchedulerProtocol.StudyView view) =>
+        view.Answers.IsEmpty || view.Answers.Values.Any(answer => answer.NeedsAll && !answer.IsFinal);
 
     private static string NameAnswer(SchedulerProtocol.StudyView view, HospitalId hospital) =>
         view.Answers.TryGetValue(hospital, out var answer) ? EnumText.Of(answer.Verdict) : NotHeard;

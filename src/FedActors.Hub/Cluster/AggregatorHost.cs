@@ -1,19 +1,16 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Cluster;
 
 /// <summary>
-/// Opens secure sums for the leading node. Each node with the role aggregator starts its own host. A peer that signs
+/// Adds vectors for the leading node. Each node with the role aggregator starts its own host. A peer that signs
 /// with the hub's key gets a seat. Parent: the hub's system. Children: a seat for each session.
 /// </summary>
 public sealed class AggregatorHost : ReceiveActor
@@ -21,8 +18,8 @@ public sealed class AggregatorHost : ReceiveActor
     /// <summary>Both nodes sign their session under this name.</summary>
     internal static readonly HospitalId LineName = new("aggregator");
 
-    /// <summary>The largest message, in bytes. Fits a sum of a hundred million coordinates.</summary>
-    internal const int MessageBytes = 1 << 30;
+    /// <summary>The largest message, in bytes. Fits the shares of the largest round.</summary>
+    internal const int MessageBytes = 16 << 20;
 
     /// <summary>The time between two heartbeats.</summary>
     internal static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
@@ -38,7 +35,7 @@ public sealed class AggregatorHost : ReceiveActor
         var acceptor = new SessionAcceptor(identity.Key, nonce, epoch: 0);
         Receive<SessionProtocol.Hello>(hello =>
         {
-            // Without an answer, the leading node opens the sum itself.
+            // Without an answer, the leading node adds the vectors itself.
             if (ProtocolVersion.Check("The leading node", hello.Protocol) is { } mismatch)
                 LogMismatch(mismatch);
             else if (hello.Hospital == LineName)
@@ -48,7 +45,7 @@ public sealed class AggregatorHost : ReceiveActor
         {
             if (piece.Hospital == LineName
                 && acceptor.Begin(piece, identity.Key.Public, MessageBytes) is { } end)
-                Context.ActorOf(Akka.Actor.Props.Create<Seat>(identity, end, Sender));
+                Context.ActorOf(Akka.Actor.Props.Create<Seat>(end, Sender));
         });
     }
 
@@ -63,7 +60,7 @@ public sealed class AggregatorHost : ReceiveActor
     }
 
     /// <summary>
-    /// Represents the supervisor and the hospitals to one session's aggregator. Parent: the host. Children: the
+    /// Represents the supervisor to one attempt's aggregator. Parent: the host. Children: the
     /// session's aggregator. Runs on the default dispatcher, so that unmasking does not delay its heartbeats.
     /// </summary>
     private sealed class Seat : ReceiveActor, IWithTimers
@@ -71,16 +68,12 @@ public sealed class AggregatorHost : ReceiveActor
         private sealed record Tick : INoSerializationVerificationNeeded;
 
         private readonly ILoggingAdapter _log = Context.GetLogger();
-        private readonly HubIdentity _identity;
         private readonly PacedSession _line;
         private IActorRef _aggregator = ActorRefs.Nobody;
-        private SupervisionProtocol.BeginSession? _task;
-        private bool _isPublished;
         private int _silent;
 
-        public Seat(HubIdentity identity, SessionEndpoint end, IActorRef leader)
+        public Seat(SessionEndpoint end, IActorRef leader)
         {
-            _identity = identity;
             _line = new PacedSession(end, leader, Self);
             Receive<SessionProtocol.Pulse>(_ => Sender.Path.Address.Equals(leader.Path.Address), pulse =>
             {
@@ -88,10 +81,7 @@ public sealed class AggregatorHost : ReceiveActor
                 _line.Heard(pulse);
             });
             Receive<SessionProtocol.Envelope>(Take);
-            Receive<HospitalGateway.Say>(say => Tell(say.Hospital, say.Message));
-            // The leader has already received the sum's bytes, and computes this result from them.
-            Receive<SupervisionProtocol.SumOpened>(_ => { });
-            Receive<SupervisionProtocol.ISessionMessage>(message => _line.Say(0, message));
+            Receive<AggregationProtocol.IAggregationMessage>(_line.Say);
             Receive<Tick>(_ =>
             {
                 if (++_silent * Rhythm > Patience)
@@ -140,38 +130,15 @@ public sealed class AggregatorHost : ReceiveActor
                 _log.Warning("A message of the hub's leader cannot be read: {Reason}", reason);
                 return;
             }
-            if (message is SupervisionProtocol.BeginSession task && _task is null)
+            if (message is not AggregationProtocol.IAggregationMessage task)
+                return;
+            if (_aggregator.IsNobody())
             {
-                _task = task;
-                _log.Info("Round {RoundId}: its sum is opened here", task.Id);
-                var services = new HubServices(
-                    new Relay(Self, task.Spec.Cohort), ActorRefs.Nobody, new ModelCaches(), TimeProvider.System,
-                    _identity, _ => throw new InvalidOperationException("A node that only adds vectors opens no job."));
-                _aggregator = Context.ActorOf(SecureAggregator.Props(services));
+                _log.Info("Round {RoundId}: its vectors are added here", task.Id);
+                _aggregator = Context.ActorOf(SecureAggregator.Props());
             }
-            _aggregator.Tell(message);
-        }
 
-        // The open sum is the same for all of its hospitals: it goes to the leader once.
-        private void Tell(HospitalId hospital, IWireMessage message)
-        {
-            if (message is not RoundProtocol.SumPublished)
-                _line.Say(_task!.Spec.Cohort.IndexOf(hospital) + 1, message);
-            else if (!_isPublished)
-                _line.Say(0, message);
-            _isPublished |= message is RoundProtocol.SumPublished;
-        }
-
-        /// <summary>Sends messages to hospitals through the leader. The leader reports absent hospitals.</summary>
-        private sealed class Relay(IActorRef seat, ImmutableArray<HospitalId> cohort) : IHospitalDirectory
-        {
-            public ImmutableArray<HospitalId> Members => cohort;
-
-            public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
-            {
-                seat.Tell(new HospitalGateway.Say(hospital, message));
-                return true;
-            }
+            _aggregator.Tell(task);
         }
     }
 }

@@ -7,10 +7,9 @@ using System.Runtime.Serialization;
 using System.Text;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using Hyperion;
-using static FedActors.Hub.Adding.SupervisionProtocol;
+using static FedActors.Hub.Adding.AggregationProtocol;
 
 namespace FedActors.Hub.Cluster;
 
@@ -33,8 +32,7 @@ internal static class ControlSerializer
     /// <summary>The only types that can be deserialized.</summary>
     public static ImmutableArray<Type> Types { get; } =
     [
-        typeof(SessionDurable), typeof(SharesWanted), typeof(GiveUp), typeof(HospitalOut), typeof(SumRefused),
-        typeof(RoundId), typeof(HospitalId), typeof(DropReason), typeof(FaultNumber), typeof(ExitCode),
+        typeof(SumWanted), typeof(SumRefused), typeof(RoundId), typeof(FaultNumber), typeof(ExitCode),
     ];
 
     // Hyperion applies the list only if unsafe types are disallowed.

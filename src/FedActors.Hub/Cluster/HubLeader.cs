@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Pattern;
 using Akka.Persistence;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Gateway;
@@ -42,16 +41,14 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
 
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
-    /// <param name="Analyses">As <see cref="HubServices.Analyses"/>.</param>
     public sealed record Settings(
-        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, TimeProvider Clock,
-        AnalysisFactory Analyses)
+        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
         public Func<RemoteNode?> Aggregator { get; init; } = () => null;
 
-        /// <inheritdoc cref="HubServices.Folder"/>
-        public string Folder { get; init; } = Path.GetTempPath();
+        /// <inheritdoc cref="HubContext.KeptSumBytes"/>
+        public long KeptSumBytes { get; init; } = HubContext.UsualKeptSumBytes;
     }
 
     private sealed record Claimed(StateDatabase Database, long Epoch) : INoSerializationVerificationNeeded;
@@ -212,17 +209,16 @@ public sealed class HubLeader : ReceiveActor, IWithTimers, IWithStash
             _log.Info("This node now leads the hub. Epoch: {Epoch}", claimed.Epoch);
         var identity = _settings.Identity;
         var clock = _settings.Clock;
-        var models = new ModelCaches();
         var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, _settings.Patience, clock);
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         hospitals.Open(_settings.Gateway);
-        _settings.Gateway.Tell(new HospitalGateway.Open(hospitals, models, nonce, claimed.Epoch));
+        _settings.Gateway.Tell(new HospitalGateway.Open(hospitals, nonce, claimed.Epoch));
         _blobs = Context.ActorOf(BlobStore.Props(claimed.Database), "blobs");
-        var services = new HubServices(hospitals, _blobs, models, clock, identity, _settings.Analyses)
+        var context = new HubContext(hospitals, identity) { KeptSumBytes = _settings.KeptSumBytes };
+        var services = new HubServices(hospitals, _blobs, clock, context)
         {
             Journal = JournalOf(claimed),
             Aggregator = _settings.Aggregator,
-            Folder = _settings.Folder,
         };
         // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers
         // from its events.

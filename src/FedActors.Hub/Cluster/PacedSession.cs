@@ -19,9 +19,9 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
     private long _heardThere;
     private long _pulsed;
 
-    public void Say(long conversation, IWireMessage message)
+    public void Say(IWireMessage message)
     {
-        foreach (var piece in Seal(conversation, message))
+        foreach (var piece in Seal(conversation: 0, message))
             _due.Enqueue(piece);
         Flow();
     }
@@ -61,9 +61,9 @@ internal sealed class PacedSession(SessionEndpoint end, IActorRef peer, IActorRe
 
     private IReadOnlyList<SessionProtocol.Envelope> Seal(long conversation, IWireMessage message)
     {
-        if (message is SupervisionProtocol.IControlMessage control)
+        if (message is AggregationProtocol.IControlMessage control)
             return end.Seal(conversation, ControlSerializer.Manifest, ControlSerializer.Write(control));
-        if (message is not SupervisionProtocol.ISessionMessage)
+        if (message is not AggregationProtocol.IAggregationMessage)
             return WireSerializer.Seal(end, conversation, message);
         var (manifest, codec) = ClusterSchema.Records.Of(message);
         return end.Seal(conversation, manifest, codec.ToBytes(message));

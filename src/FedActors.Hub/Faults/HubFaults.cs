@@ -11,14 +11,6 @@ public static class HubFaults
     /// backup.</remedy>
     public static readonly FaultNumber JournalAltered = new(3008, ExitCode.VerificationFailed);
 
-    /// <summary>In every attempt at a round, fewer hospitals or patients were left than the job requires. The message
-    /// names the hospitals that dropped out and the reasons. The hub also shows this number for a job that is waiting
-    /// for hospitals. Waiting does not count as an attempt.</summary>
-    /// <remedy>Fix the problem at the hospitals in the message. If the job has failed, submit the same job file again.
-    /// Lower <c>job.cohort.minimum</c> or raise <c>job.cohort.deadline</c> only if all hospitals in the job
-    /// agree.</remedy>
-    public static readonly FaultNumber TooFewHospitals = new(4001, ExitCode.Failed);
-
     /// <summary>A hospital in <c>job.cohort.require</c> was missing in every attempt at a round.</summary>
     /// <remedy>Fix the problem at that hospital. If all hospitals agree, you can remove it from the list.</remedy>
     public static readonly FaultNumber HospitalRequired = new(4002, ExitCode.Failed);
@@ -31,17 +23,10 @@ public static class HubFaults
     /// budget of the lost rounds stays spent.</remedy>
     public static readonly FaultNumber HubBehind = new(4009, ExitCode.Failed);
 
-    /// <summary>Hospitals joined or left the federation during a round, and the round could not continue. Or the hub
-    /// restarted in the first round of an exact job, and a hospital was suspended or resumed meanwhile. This attempt
-    /// does not count towards <c>job.cohort.attempts</c>.</summary>
-    /// <remedy>Nothing. The round starts again by itself.</remedy>
-    public static readonly FaultNumber MembersChanged = new(4021, ExitCode.Failed);
-
-    /// <summary>A warning in an export. The model comes from a job that is not done, or started from such a
-    /// model.</summary>
-    /// <remedy>Export again when the job is done. Only then does the result have counts, intervals and
-    /// metrics.</remedy>
-    public static readonly FaultNumber JobNotDone = new(4085, ExitCode.NotReady);
+    /// <summary>A direct attempt of a job with noise has lost a hospital. Its masks cannot be removed, so there is no
+    /// sum. The attempt has cost a spare release, and does not count towards <c>job.cohort.attempts</c>.</summary>
+    /// <remedy>Nothing. The next attempt is guarded, and survives dropouts.</remedy>
+    public static readonly FaultNumber DirectAttemptLost = new(4022, ExitCode.Failed);
 
     /// <summary>The management endpoint received an unknown command, a missing, unknown or malformed argument, or a
     /// request from a web page.</summary>

@@ -1,186 +1,176 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
-using Akka.Actor;
-using FedActors.Core.Steps;
+using System.Security.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.SecureSum;
-using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// The files that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a hospital
-/// can read the models of the last two rounds that it was offered, and the newest open sum. It can send only the update
-/// that the job has requested from it. The <see cref="HospitalGateway"/> says what is offered and requested.
-/// Thread-safe.
+/// The large payloads that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a
+/// hospital can read the last file that the hub has sent it, and can upload the file of its last message. The
+/// <see cref="HospitalGateway"/> says which these are. Thread-safe.
 /// </summary>
-public sealed class HospitalFiles
+/// <param name="folder">Holds uploads until they are added.</param>
+public sealed class HospitalFiles(string folder)
 {
-    private readonly ConcurrentDictionary<string, JobFiles> _jobs = new();
-    private volatile ModelCaches? _models;
+    private const int PieceBytes = 1 << 16;
 
-    // A job ends as soon as enough hospitals have its last sum. The others may still be downloading it.
-    private volatile OpenSum? _lastSum;
+    private readonly ConcurrentDictionary<string, JobFiles> _jobs = new();
+    private volatile bool _isOpen;
 
     /// <summary>Whether this node leads the hub.</summary>
-    public bool IsOpen => _models is not null;
+    public bool IsOpen => _isOpen;
 
-    /// <summary>How far the hospitals have downloaded a job's open sum, in bytes. Repeated bytes do not count.
-    /// </summary>
-    public long CountSumBytesSent(string job) => _jobs.GetValueOrDefault(job)?.Sum?.Sent.Values.Sum() ?? 0;
+    /// <summary>How far the job's files have come, in bytes. Repeated bytes of one file do not count.</summary>
+    public long CountBytesMoved(string job) => _jobs.GetValueOrDefault(job)?.BytesMoved ?? 0;
 
     /// <summary>This node leads the hub from now on.</summary>
-    public void Open(ModelCaches models) => _models = models;
+    public void Open() => _isOpen = true;
 
     /// <summary>This node does not lead the hub. No file can be read or sent.</summary>
     public void Close()
     {
-        _models = null;
+        _isOpen = false;
         foreach (var job in _jobs.Keys)
             CloseJob(job);
-        _lastSum = null;
     }
+
+    /// <summary>Lets the job's hospitals upload files of at most this length.</summary>
+    public void Allow(string job, long mostBytes) => OpenJob(job).MostBytes = Math.Min(mostBytes, Array.MaxLength);
 
     /// <summary>Ends the transfers of a job that has ended or pauses.</summary>
     public void CloseJob(string job)
     {
         if (!_jobs.TryRemove(job, out var files))
             return;
-        _lastSum = files.Sum ?? _lastSum;
-        foreach (var file in files.Requested.Values)
-            file.End();
+        foreach (var upload in files.Uploads.Values)
+            upload.End();
     }
 
-    /// <summary>Lets a hospital read the files of a state, and those that the job offered before.</summary>
-    public void Offer(string job, HospitalId hospital, params Digest[] files) => OpenJob(job).Offered.AddOrUpdate(
-        hospital, (files, files), (_, last) => last.Newest.SequenceEqual(files) ? last : (files, last.Newest));
-
-    /// <summary>Offers an open sum to a hospital. It replaces the job's earlier sum. Only for the gateway.</summary>
-    /// <returns>The message without the sum's bytes.</returns>
-    public RoundProtocol.SumPublished Publish(HospitalId hospital, RoundProtocol.SumPublished sum)
-    {
-        var job = OpenJob(sum.Id.Job);
-        // All hospitals get the same message. Its bytes are hashed once and stored once.
-        if (job.Sum?.Residues != sum.Residues)
-            job.Sum = new OpenSum(sum.Id, Digest.Of(sum.Residues.AsSpan()), sum.Residues);
-        job.Sum.Sent.TryAdd(hospital, 0);
-        return sum with { Residues = [], Fetched = job.Sum.Hash };
-    }
-
-    /// <summary>The bytes of a file; null if this hospital may not read it.</summary>
-    public ImmutableArray<byte>? Find(HospitalId hospital, Digest name)
-    {
-        if (FindSums(hospital, name).FirstOrDefault() is { } sum)
-            return sum.Residues;
-        foreach (var (job, files) in _jobs)
-        {
-            if (_models?.Find(job) is not { } models || !files.Offered.TryGetValue(hospital, out var last))
-                continue;
-            // Offered findings can name the weights of an earlier round.
-            var isOffered = last.Newest.Concat(last.Before)
-                .Any(file => file == name || models.FindFindings(file)?.KeptModel == name);
-            if (isOffered && models.FindBytes(name) is { } bytes)
-                return bytes;
-        }
-        return null;
-    }
-
-    /// <summary>Notes that a hospital got a file up to this byte.</summary>
-    public void NoteSent(HospitalId hospital, Digest name, long end)
-    {
-        foreach (var sum in FindSums(hospital, name))
-            sum.Sent.AddOrUpdate(hospital, end, (_, farthest) => Math.Max(farthest, end));
-    }
-
-    /// <summary>An aggregator requests the next bytes of a hospital's update.</summary>
-    /// <returns>Whether the hospital must be told. False if it is already sending these bytes.</returns>
-    public bool Request(HospitalId hospital, RoundProtocol.UploadRequested request, IActorRef aggregator)
-    {
-        var job = OpenJob(request.Id.Job);
-        // The next sum is being collected, and needs the memory of the last one.
-        if (job.Sum is { Residues.Length: > RoundProtocol.LargeBytes } sum && sum.Id != request.Id)
-            job.Sum = null;
-        if (request.Total > RoundProtocol.LargeBytes)
-            _lastSum = null;
-        if (job.Requested.TryGetValue(hospital, out var known) && known.TryContinue(request, aggregator))
-            return false;
-        known?.End();
-        job.Requested[hospital] = new RequestedFile(hospital, request, aggregator);
-        return true;
-    }
-
-    /// <summary>Ends all transfers from this hospital.</summary>
+    /// <summary>Ends all transfers of this hospital.</summary>
     public void Forget(HospitalId hospital)
     {
         foreach (var job in _jobs.Values)
         {
-            if (job.Requested.TryRemove(hospital, out var file))
-                file.End();
+            job.Offered.TryRemove(hospital, out _);
+            if (job.Uploads.TryRemove(hospital, out var upload))
+                upload.End();
         }
     }
 
-    /// <summary>
-    /// Passes a hospital's bytes on to the aggregator that requested them, as fast as the aggregator takes them.
-    /// </summary>
-    /// <param name="name">As <see cref="RoundProtocol.UploadRequested.File"/>.</param>
+    /// <summary>Lets a hospital read a message's payload. Returns the message without it.</summary>
+    public ICarriesPayload Offer(HospitalId hospital, ICarriesPayload message)
+    {
+        var payload = message.GetPayload().Name();
+        var offered = OpenJob(message.Id.Job).Offered;
+        if (offered.GetValueOrDefault(hospital)?.Payload.File != payload.File)
+            offered[hospital] = new OfferedFile(payload);
+        return message.With(payload.WithoutBytes());
+    }
+
+    /// <summary>The bytes of a file; null if this hospital may not read it.</summary>
+    public ByteString? Find(HospitalId hospital, Digest name) => FindOffered(hospital, name)?.File.Payload.Bytes;
+
+    /// <summary>Notes that a hospital got a file up to this byte.</summary>
+    public void NoteSent(HospitalId hospital, Digest name, long end)
+    {
+        if (FindOffered(hospital, name) is not var (job, file) || end <= file.Sent)
+            return;
+        job.Move(end - file.Sent);
+        file.Sent = end;
+    }
+
+    /// <summary>Waits for the file that a hospital's message names. A repeated message continues its upload.</summary>
+    /// <param name="deliver">Gets the message with its payload, on any thread.</param>
+    /// <returns>False if the job allows no such file.</returns>
+    public bool Expect(HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver)
+    {
+        var payload = message.GetPayload();
+        if (!_jobs.TryGetValue(message.Id.Job, out var job) || !payload.IsLarge || payload.Length > job.MostBytes
+            || payload.File is not { } name)
+            return false;
+        // The hospital has what it was sent, and the next sum needs the memory.
+        job.Offered.TryRemove(hospital, out _);
+        var known = job.Uploads.GetValueOrDefault(hospital);
+        if (known?.TryRedirect(name, message, deliver) == true)
+            return true;
+        known?.End();
+        job.Uploads[hospital] = new ExpectedFile(name, message, deliver, job, folder);
+        return true;
+    }
+
+    /// <summary>Takes a hospital's bytes. The message is delivered when all are here, and have their SHA-256.</summary>
     /// <param name="from">The first byte that the hospital is about to send.</param>
     /// <param name="body">The bytes from there to the end of the file.</param>
     /// <returns>Null if the whole file has arrived, or the byte from which the hospital must send instead. −1 if the
-    /// hub did not request this file from this hospital.</returns>
-    /// <exception cref="IOException">The connection failed. The hospital can continue from the first missing
-    /// byte.</exception>
+    /// hub does not expect this file from this hospital, or if its bytes are not the named ones.</returns>
+    /// <exception cref="IOException">The connection or the disk failed. The hospital can continue from the first
+    /// missing byte.</exception>
     public async Task<long?> TakeAsync(
         HospitalId hospital, Digest name, long from, Stream body, CancellationToken stop)
     {
-        var file = _jobs.Values.Select(job => job.Requested.GetValueOrDefault(hospital))
+        var file = _jobs.Values.Select(job => job.Uploads.GetValueOrDefault(hospital))
             .FirstOrDefault(file => file?.Name == name);
         return file is null ? -1 : await file.TakeAsync(from, body, stop);
     }
 
     private JobFiles OpenJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
 
-    private IEnumerable<OpenSum> FindSums(HospitalId hospital, Digest name) =>
-        _jobs.Select(job => job.Value.Sum).Append(_lastSum).OfType<OpenSum>()
-            .Where(sum => sum.Hash == name && sum.Sent.ContainsKey(hospital));
+    private (JobFiles Job, OfferedFile File)? FindOffered(HospitalId hospital, Digest name)
+    {
+        foreach (var job in _jobs.Values)
+        {
+            if (job.Offered.GetValueOrDefault(hospital) is { } file && file.Payload.File == name)
+                return (job, file);
+        }
+        return null;
+    }
 
     private sealed class JobFiles
     {
-        public ConcurrentDictionary<HospitalId, (Digest[] Newest, Digest[] Before)> Offered { get; } = new();
+        private long _bytesMoved;
 
-        public ConcurrentDictionary<HospitalId, RequestedFile> Requested { get; } = new();
+        public ConcurrentDictionary<HospitalId, OfferedFile> Offered { get; } = new();
 
-        public OpenSum? Sum { get; set; }
+        public ConcurrentDictionary<HospitalId, ExpectedFile> Uploads { get; } = new();
+
+        public long MostBytes { get; set; }
+
+        public long BytesMoved => Interlocked.Read(ref _bytesMoved);
+
+        public void Move(long bytes) => Interlocked.Add(ref _bytesMoved, bytes);
     }
 
-    private sealed record OpenSum(RoundId Id, Digest Hash, ImmutableArray<byte> Residues)
+    private sealed record OfferedFile(Payload Payload)
     {
-        /// <summary>For each hospital that may read the sum: the farthest byte that it got.</summary>
-        public ConcurrentDictionary<HospitalId, long> Sent { get; } = new();
+        /// <summary>The farthest byte that the hospital got.</summary>
+        public long Sent { get; set; }
     }
 
-    /// <summary>An update that an aggregator has requested, and how much of it has arrived.</summary>
-    private sealed class RequestedFile(HospitalId hospital, RoundProtocol.UploadRequested first, IActorRef aggregator)
+    /// <summary>An upload, and how much of it has arrived.</summary>
+    private sealed class ExpectedFile(
+        Digest name, ICarriesPayload message, Action<ICarriesPayload> deliver, JobFiles job, string folder)
     {
         private readonly Lock _lock = new();
-        private long _received = first.FromOffset;
-        private long _granted = EndOf(first);
-        // Pending while all granted bytes have arrived and the aggregator has not requested more.
-        private TaskCompletionSource? _more;
+        private readonly long _length = message.GetPayload().Length;
+        private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        private (ICarriesPayload Message, Action<ICarriesPayload> Deliver) _receiver = (message, deliver);
+        private Stream? _spool;
         private CancellationTokenSource? _transfer;
+        private long _received;
+        private bool _isOver;
 
-        public Digest Name { get; } = first.File!.Value;
+        public Digest Name => name;
 
-        /// <summary>Grants more bytes. False if the request is not the continuation of this transfer.</summary>
-        public bool TryContinue(RoundProtocol.UploadRequested next, IActorRef requester)
+        /// <summary>False if this is another file, or if it was delivered.</summary>
+        public bool TryRedirect(Digest file, ICarriesPayload again, Action<ICarriesPayload> to)
         {
             lock (_lock)
             {
-                if (_transfer is null || !requester.Equals(aggregator) || next.File != first.File
-                    || next.Id != first.Id || next.FromOffset != _received)
+                if (_isOver || file != name || again.GetPayload().Length != _length)
                     return false;
-                _granted = EndOf(next);
-                _more?.TrySetResult();
+                _receiver = (again, to);
                 return true;
             }
         }
@@ -188,46 +178,100 @@ public sealed class HospitalFiles
         /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
         public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken stop)
         {
-            var transfer = new CancellationTokenSource();
-            var total = first.Total!.Value;
-            using var link = stop.Register(transfer.Cancel);
-            lock (_lock)
+            using var transfer = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            if (Begin(offset, transfer) is { } other)
+                return other;
+            try
             {
-                if (offset != _received)
-                    return _received;
-                _transfer?.Cancel();
-                _transfer = transfer;
-            }
-            while (offset < total)
-            {
-                if (_more is { } more)
-                    await more.Task.WaitAsync(transfer.Token);
-                var length = (int)Math.Min(RoundProtocol.ChunkBytes, total - offset);
-                var piece = GC.AllocateUninitializedArray<byte>(length);
-                await body.ReadExactlyAsync(piece, transfer.Token);
-                var bytes = ByteString.Own(piece);
-                lock (_lock)
+                var buffer = new byte[PieceBytes];
+                while (offset < _length)
                 {
-                    if (_transfer != transfer)
+                    var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, _length - offset));
+                    await body.ReadExactlyAsync(piece, transfer.Token);
+                    if (!TryWrite(piece.Span, transfer))
                         return -1;
-                    // Count the piece before the aggregator gets it and requests the next one.
-                    _received += length;
-                    if (_received >= _granted)
-                        _more = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                    aggregator.Tell(new MaskedChunk(first.Session!.Value, hospital, (int)(offset / ChunkSize), bytes));
+                    offset += piece.Length;
                 }
-                offset += length;
+                return TryDeliver() ? null : -1;
             }
-            return null;
+            finally
+            {
+                lock (_lock)
+                    _transfer = _transfer == transfer ? null : _transfer;
+            }
         }
 
         public void End()
         {
             lock (_lock)
+            {
+                _isOver = true;
                 _transfer?.Cancel();
+                _spool?.Dispose();
+                _hash.Dispose();
+            }
         }
 
-        private static long EndOf(RoundProtocol.UploadRequested request) =>
-            request.FromOffset + (long)request.Credit * RoundProtocol.ChunkBytes;
+        private long? Begin(long offset, CancellationTokenSource transfer)
+        {
+            lock (_lock)
+            {
+                if (_isOver)
+                    return -1;
+                if (offset != _received)
+                    return _received;
+                _transfer?.Cancel();
+                _transfer = transfer;
+                return null;
+            }
+        }
+
+        private bool TryWrite(ReadOnlySpan<byte> piece, CancellationTokenSource transfer)
+        {
+            lock (_lock)
+            {
+                if (_isOver || _transfer != transfer)
+                    return false;
+                _spool ??= NamelessFile.Create(folder);
+                _spool.Position = _received;
+                _spool.Write(piece);
+                _hash.AppendData(piece);
+                _received += piece.Length;
+                job.Move(piece.Length);
+                return true;
+            }
+        }
+
+        // Only a vector stays in its file. Many of them arrive at once, and each is read once.
+        private bool TryDeliver()
+        {
+            lock (_lock)
+            {
+                if (_isOver)
+                    return false;
+                _isOver = true;
+                if (new Digest(_hash.GetHashAndReset()) != name)
+                    return false;
+                var (whole, to) = _receiver;
+                to(whole.With(whole is RoundProtocol.Upload ? TakeSpool() : ReadSpool()));
+                return true;
+            }
+        }
+
+        private Payload TakeSpool()
+        {
+            var payload = Payload.Spooled(_spool!, name);
+            _spool = null;
+            return payload;
+        }
+
+        private Payload ReadSpool()
+        {
+            using var spool = _spool!;
+            var bytes = new byte[_length];
+            spool.Position = 0;
+            spool.ReadExactly(bytes);
+            return new Payload(_length, ByteString.Own(bytes), name);
+        }
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
@@ -27,7 +26,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     /// answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
     /// <param name="Nonce">Random, new for each lead.</param>
     /// <param name="Epoch">The number of the lead.</param>
-    public sealed record Open(RemoteHospitals Hospitals, ModelCaches Models, Digest Nonce, long Epoch)
+    public sealed record Open(RemoteHospitals Hospitals, Digest Nonce, long Epoch)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="Closed"/>.</summary>
@@ -43,7 +42,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
 
     private sealed record Look : INoSerializationVerificationNeeded;
 
-    /// <summary>The size limit of a message from a hospital. Its shares for many thousand hospitals fit.</summary>
+    /// <summary>The size limit of a message from a hospital. Its keys for the largest epoch fit.</summary>
     public const int MessageBytes = 2 << 20;
 
     /// <summary>The gateway takes at most this many pieces from one question. The hospital sends the rest again. So a
@@ -81,7 +80,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
             Forget();
             _open = open;
             _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Epoch);
-            files.Open(open.Models);
+            files.Open();
             open.Hospitals.Files = files;
         });
         Receive<Close>(_ =>
@@ -97,6 +96,7 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         Receive<Disconnected>(OnDisconnected);
         Receive<Look>(_ => LookForSilent());
         Receive<Say>(say => Tell(say.Hospital, ConversationOf(Sender), say.Message));
+        Receive<AllowFiles>(allowed => files.Allow(allowed.Job, allowed.MostBytes));
         Receive<Terminated>(ended => End(ended.ActorRef));
         Receive<SessionProtocol.IQuestion>(
             _ => _open is null, _ => Sender.Tell(new SessionProtocol.NotLeading(leader())));
@@ -223,7 +223,18 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
         else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital))
-            asker.Actor.Tell(message);
+            Deliver(hospital, whole.Conversation, message, asker.Actor);
+    }
+
+    // A message with a large payload waits for its file.
+    private void Deliver(HospitalId hospital, long conversation, IWireMessage message, IActorRef asker)
+    {
+        if (message is not ICarriesPayload carrier || carrier.GetPayload() is { IsInMemory: true, IsLarge: false })
+            asker.Tell(message is ICarriesPayload small ? small.With(Payload.Of(small.GetPayload().Bytes)) : message);
+        else if (_files.Expect(hospital, carrier, whole => asker.Tell(whole, ActorRefs.NoSender)))
+            Tell(hospital, conversation, new SessionProtocol.FileWanted(carrier.GetPayload().File!.Value));
+        else
+            LogRefusal(hospital, "The job allows no such file.");
     }
 
     // A peer can cause these lines as often as it likes. They must not fill the disk.
@@ -285,22 +296,11 @@ public sealed class HospitalGateway : ReceiveActor, IWithTimers
     {
         if (_open is null || !_identity.Roster.Contains(hospital))
             return;
-        var (asker, asked) = _askers[conversation];
-        asked.Add(hospital);
-        switch (message)
-        {
-            case RoundProtocol.RoundOffered offer:
-                _files.Offer(offer.Id.Job, hospital, offer.Model, offer.Findings);
-                break;
-            case RoundProtocol.SumPublished { Residues.Length: > RoundProtocol.ChunkBytes } sum:
-                message = _files.Publish(hospital, sum);
-                break;
-            case RoundProtocol.JobClosed closed:
-                _files.CloseJob(closed.Id.Job);
-                break;
-            case RoundProtocol.UploadRequested request when !_files.Request(hospital, request, asker):
-                return;
-        }
+        _askers[conversation].Asked.Add(hospital);
+        if (message is ICarriesPayload carrier && carrier.GetPayload().IsLarge)
+            message = _files.Offer(hospital, carrier);
+        else if (message is RoundProtocol.JobClosed closed)
+            _files.CloseJob(closed.Id.Job);
         var box = BoxOf(hospital);
         box.Outbox.Add(conversation, message);
         SendReady(box);

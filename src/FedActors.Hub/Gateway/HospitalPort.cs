@@ -30,8 +30,8 @@ namespace FedActors.Hub.Gateway;
 /// The hub's only public port: HTTPS, with certificates on both sides. The certificate decides which paths exist.
 /// <code>
 ///   hospitals     POST /v1/messages               a question, answered by the hospital gateway
-///                 GET  /v1/files/SHA256           a model or an open sum, from the byte that Range names
-///                 PUT  /v1/files/SHA256?from=N    an update that the hub has requested, from byte N
+///                 GET  /v1/files/SHA256           a large payload of the hub, from the byte that Range names
+///                 PUT  /v1/files/SHA256?from=N    a payload that the hub has requested, from byte N
 ///   people        all paths outside /v1           commands, see PortServices
 ///   all members   GET  /v1/members?after=N        the members file, if its version is above N
 ///   also invited  POST /v1/join                   a request for the office
@@ -428,7 +428,7 @@ public sealed class HospitalPort : IAsyncDisposable
             if (FindRole(member) is null)
                 throw new IOException("The hospital is not a member any more.");
             var length = Math.Min(PieceBytes, file.Length - next);
-            file.AsSpan(next, length).CopyTo(response.BodyWriter.GetSpan(length));
+            file.Span.Slice(next, length).CopyTo(response.BodyWriter.GetSpan(length));
             response.BodyWriter.Advance(length);
             patience.CancelAfter(2 * Patience);
             await response.BodyWriter.FlushAsync(patience.Token);

@@ -68,7 +68,10 @@ public sealed class RemoteHospitals(
         return true;
     }
 
-    public long CountSumBytesSent(string job) => Files?.CountSumBytesSent(job) ?? 0;
+    public long CountBytesMoved(string job) => Files?.CountBytesMoved(job) ?? 0;
+
+    // The gateway closes a job's files in the order of the job's messages. So it must open them in that order too.
+    public void AllowFiles(string job, long mostBytes) => _gateway.Tell(new AllowFiles(job, mostBytes));
 
     public HospitalView Describe(HospitalId hospital) =>
         new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)

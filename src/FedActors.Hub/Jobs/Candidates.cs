@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Jobs;
 
@@ -12,22 +13,22 @@ internal sealed record Candidates(
     ImmutableArray<HospitalId> Members, Consent Consent, ImmutableHashSet<HospitalId> Suspended,
     Func<HospitalId, string?> Absence)
 {
-    /// <summary>For a job that tolerates absent hospitals.</summary>
-    public Invitation Invite(Quorum quorum, Lottery lottery)
+    /// <summary>The cohort of a round.</summary>
+    /// <param name="draw">As <see cref="Offer.Draw"/>.</param>
+    /// <param name="first">The hospitals of an exact job's first sum; empty before that sum.</param>
+    public Invitation Invite(SignedJob job, int draw, ImmutableArray<HospitalId> first)
     {
-        if (Consent.NeedsAll)
+        if (job.NeedsAll)
             return Invitation.InviteStudy(Consent.Hospitals, Absence);
-        return Invitation.Invite(quorum, lottery, Members, Absence);
+        var quorum = draw == 0 ? job.Quorum.InvitingAll() : job.Quorum;
+        if (job.Outline.IsExact)
+            return first.IsEmpty ? InviteWilling(quorum) : Invitation.InviteAll(quorum, first, Absence);
+        return Invitation.Invite(quorum, new Lottery(job.Job.Terms.Seed, draw), Members, Absence);
     }
 
-    /// <summary>For an exact job. It takes all hospitals that are not suspended and have not refused.</summary>
-    /// <param name="first">The hospitals of the job's first sum; empty before that sum.</param>
-    public Invitation InviteAll(Quorum quorum, ImmutableArray<HospitalId> first)
+    // An exact job takes all hospitals that are not suspended and have not refused.
+    private Invitation InviteWilling(Quorum quorum)
     {
-        if (Consent.NeedsAll && (first.IsEmpty || first.SequenceEqual(Consent.Hospitals)))
-            return Invitation.InviteStudy(Consent.Hospitals, Absence);
-        if (!first.IsEmpty)
-            return Invitation.InviteAll(quorum, first, Absence);
         var willing = Members.RemoveAll(Suspended.Contains).RemoveRange(Consent.Refusing);
         // If these are too few, the other message names the hospitals that are missing.
         return Invitation.Invite(quorum, Lottery.None, willing, _ => null) is Invitation.Ready

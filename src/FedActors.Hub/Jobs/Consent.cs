@@ -16,9 +16,6 @@ public sealed record Consent(
     public const string WithoutThem =
         "Ask their data officers. To go on without these hospitals, propose a changed study under another name.";
 
-    /// <summary>Whether a hospital takes part only in sums over all hospitals of the study.</summary>
-    public bool NeedsAll => Answers.Values.Any(answer => answer is { Verdict: Verdict.Approved, NeedsAll: true });
-
     /// <summary>The hospitals that will not take part, sorted.</summary>
     public ImmutableArray<HospitalId> Refusing =>
         Hospitals.RemoveAll(hospital => Answers.GetValueOrDefault(hospital)?.IsFinal != true);

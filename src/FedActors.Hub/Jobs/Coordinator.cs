@@ -15,7 +15,7 @@ public sealed class Coordinator : JournalingActor
     private readonly HubServices _hub;
 
     public Coordinator(HubServices hub, string id)
-        : base(new CoordinatorMachine(hub.ToContext(), id), hub.Clock, new HubMachineHost(Context, hub))
+        : base(new CoordinatorMachine(hub.Context, id), hub.Clock, new HubMachineHost(Context, hub))
     {
         _hub = hub;
         PersistenceId = id;
@@ -32,8 +32,8 @@ public sealed class Coordinator : JournalingActor
     {
         if (effect is CoordinatorMachine.StartSupervisor start)
         {
-            var hub = _hub with { Identity = _hub.Identity.AtThisMoment() };
-            Host.Start(start.Child, RoundSupervisor.Props(start.Id, start.Rules, hub));
+            var hub = _hub with { Context = _hub.Context with { Identity = _hub.Context.Identity.AtThisMoment() } };
+            Host.Start(start.Child, RoundSupervisor.Props(start.Offer, hub));
         }
         else
             base.CarryOut(effect);

@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -14,37 +13,46 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// Runs one job, round after round. Its journal holds the roster, the committed rounds and the failed attempts. A
-/// round is committed only after its state is stored. Messages: <see cref="JobProtocol"/>.
+/// Runs one job: an epoch, round after round, and the result. It does not know the job's analysis. The hospitals say
+/// when the job is done. Its journal holds the offers, the sealed sums and the failed attempts. Messages:
+/// <see cref="JobProtocol"/>.
 /// </summary>
 public sealed class CoordinatorMachine : StateMachine
 {
     /// <summary>Starts the supervisor of one attempt.</summary>
-    public sealed record StartSupervisor(Peer.Child Child, RoundId Id, CohortRules Rules) : Effect.StartChild(Child);
+    public sealed record StartSupervisor(Peer.Child Child, Offer Offer) : Effect.StartChild(Child);
 
-    private sealed record LookForSigners;
-
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    // A file holds a vector or a model. A vector can have 64 bits for each weight, and an optimiser has its state.
+    private const long FileBytesForTables = 256 << 20;
+    private const int FileBytesPerModelByte = 8;
+    private const int MostSigningEpochs = 2;
 
     private readonly HubContext _hub;
-    private readonly StateStore _store;
-    private readonly HashSet<Peer> _children = [];
+    private readonly JobArchive _archive;
+    private readonly List<Letter> _letters = [];                                // they wait for the next write
+    private readonly HashSet<HospitalId> _haveExplained = [];
+    private readonly List<Peer> _statusAskers = [];                             // they wait for the supervisor
     private FederationState _state = FederationState.Empty;
+    private ImmutableDictionary<HospitalId, Dropout> _refusals = [];            // the newest of each hospital
     private Peer _submitter = Peer.Nobody;
     private string _name = "";
     private RunningJob? _job;
-    private Attempt? _attempt;
-    private Signing? _signing;
-    private ImmutableDictionary<HospitalId, Dropout> _refusals = [];     // the newest of each hospital
-    private bool _hasOffered;                                                   // hospitals keep memory for the job
-    private bool _isDismissed;
+
+    // At most one of these three is open. None is while the blob store writes.
+    private EpochOpening? _opening;
+    private Peer.Child? _supervisor;
+    private Conclusion? _conclusion;
+    private long _supervisors;
+    private bool _hasAsked;                                                     // hospitals keep memory for the job
 
     /// <param name="journal">The name of the journal. The job's blobs belong to it.</param>
     public CoordinatorMachine(HubContext hub, string journal)
     {
         _hub = hub;
-        _store = new StateStore(journal, Effects);
+        _archive = new JobArchive(journal, Effects);
     }
+
+    private int Reported => _letters.Select(letter => letter.Round).Append(_state.Reported).Max();
 
     public override void Apply(object @event) => _state = _state.Apply((FederationEvent)@event);
 
@@ -55,45 +63,26 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.StartJob start:
                 Start(start, sender);
                 break;
-            case JobProtocol.AbortJob abort:
-                Abort(abort);
+            case JobProtocol.AbortJob abort when abort.Job == _name && _job is { AbortReason: null }:
+                Abort(_job, abort.Reason);
                 break;
             case JobProtocol.Dismiss:
-                Dismiss();
+                Release(isFinal: false);
+                Effects.Stop(Peer.Self);
                 break;
-            case JobProtocol.LedgersSeen seen:
-                _job?.Remember(seen.Heads);
+            case JobProtocol.RecordsWanted:
+                Effects.Send(sender, DescribeRecords());
                 break;
-            case SupervisionProtocol.RoundEnded ended when IsAwaited(ended.Id):
-                Fold(ended);
+            case RoundStatusWanted when _supervisor is not null:
+                _statusAskers.Add(sender);
+                Effects.Send(_supervisor, input);
                 break;
-            case SupervisionProtocol.RoundFailed failed when IsAwaited(failed.Id):
-                OnAttemptFailed(failed);
+            case RoundStatus when sender == _supervisor:
+                AnswerStatus(input);
                 break;
-            case SigningProtocol.ResultAnswered answered:
-                _signing?.Answers.Receive(answered);
-                EndIfSigned();
-                break;
-            case LookForSigners:
-                EndIfSigned();
-                break;
-            case BlobProtocol.Stored stored:
-                _store.Receive(stored.Name, []);
-                break;
-            case BlobProtocol.Found found:
-                _store.Receive(found.Name, found.Bytes);
-                break;
-            case BlobProtocol.Missing missing:
-                Fail(FileFaults.BlobDamaged, $"The model {missing.Name} is missing or damaged.");
-                break;
-            case BlobProtocol.Failed failed:
-                Fail(FileFaults.JournalFailed, $"A model could not be saved: {failed.Reason}");
-                break;
-            case Signal.ChildFailed failed when sender == _attempt?.Supervisor && IsAwaited(_state.Next):
-                OnAttemptFailed(new SupervisionProtocol.RoundFailed(_state.Next, failed.Number, failed.Reason, []));
-                break;
-            case Signal.ChildStopped:
-                OnChildStopped(sender);
+            case RoundStatusWanted:
+                var status = _opening?.Describe(_state.Roster) ?? _conclusion?.Describe();
+                Effects.Send(sender, (object?)status ?? new JobProtocol.NoRound());
                 break;
             case Signal.WriteFailed failed:
                 Fail(FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}");
@@ -101,213 +90,306 @@ public sealed class CoordinatorMachine : StateMachine
             case Signal.Crashed crashed:
                 Fail(OwnFaults.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
                 break;
-            default:
-                Answer(input, sender);
+            case var _ when _job is { } job:
+                Continue(job, input, sender);
                 break;
         }
     }
 
-    private void Answer(object question, Peer asker)
+    private void Continue(RunningJob job, object input, Peer sender)
     {
-        switch (question)
+        switch (input)
         {
-            case JobProtocol.RecordsWanted:
-                var records = new JobProtocol.JobRecords([.. _state.Rounds], [.. _state.Failures]);
-                Effects.Send(asker, records with { Evidence = _state.Evidence });
+            case SupervisionProtocol.ISupervisionMessage outcome when sender == _supervisor:
+                ForgetSupervisor();
+                OnAttemptEnded(job, outcome);
                 break;
-            case JobProtocol.ModelWanted when _state.Model != default:
-                Effects.Forward(Peer.Blobs, new BlobProtocol.Get(_state.Model), asker);
+            case Signal.ChildFailed failed when sender == _supervisor:
+                ForgetSupervisor();
+                OnAttemptFailed(
+                    job, new SupervisionProtocol.RoundFailed(_state.Next, failed.Number, failed.Reason, []));
                 break;
-            case RoundStatusWanted when _attempt is not null:
-                Effects.Forward(_attempt.Supervisor, question, asker);
+            case Signal.ChildStopped when sender == _supervisor:
+                Fail(FileFaults.JournalFailed, "The journal of the round cannot be read.");
                 break;
-            case JobProtocol.ModelWanted or RoundStatusWanted:
-                Effects.Send(asker, new JobProtocol.NoRound());
+            case JobProtocol.LedgersSeen seen:
+                job.Witness = job.Witness.Remember(seen.Heads);
+                job.WantsKeys = true;
+                break;
+            case RoundProtocol.Reported reported:
+                Keep(reported.Letter);
+                break;
+            case RoundProtocol.SumsWanted wanted:
+                _archive.Serve(wanted, _state);
+                break;
+            case RoundProtocol.StartWanted wanted when _state.Epoch is { } epoch:
+                _archive.Serve(wanted, job.Start, epoch, _hub.Hospitals);
+                break;
+            case RoundProtocol.ModelSent sent when _state.Epoch is { } epoch:
+                _archive.Relay(sent, epoch);
+                break;
+            case BlobProtocol.Stored or BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.Failed:
+                if (_archive.Receive(input) is { } trouble)
+                    Fail(FileFaults.JournalFailed, $"A sum or a result could not be saved: {trouble}");
+                break;
+            case var _ when _opening is { } opening:
+                opening.Receive(input, Now);
+                OnOpeningMoved(job, opening);
+                break;
+            case var _ when _conclusion is { } conclusion:
+                conclusion.Receive(input, Now);
+                OnConclusionMoved(job, conclusion);
+                break;
+            case IRoundAnswer answer:
+                OnProbeAnswered(job, answer);
                 break;
         }
     }
 
-    private bool IsAwaited(RoundId id) => _attempt is { Ended: null } && id == _state.Next;
+    // A supervisor can stop before a question reaches it.
+    private void ForgetSupervisor()
+    {
+        _supervisor = null;
+        AnswerStatus(new JobProtocol.NoRound());
+    }
+
+    private void AnswerStatus(object status)
+    {
+        foreach (var asker in _statusAskers)
+            Effects.Send(asker, status);
+        _statusAskers.Clear();
+    }
+
+    private JobProtocol.JobRecords DescribeRecords() =>
+        new([.. _state.Rounds.Select(round => round.Record)], [.. _state.Failures])
+        {
+            Letters = [.. _state.Letters, .. _letters],
+            Result = _state.Result?.Result,
+        };
 
     private void Start(JobProtocol.StartJob start, Peer submitter)
     {
         _submitter = submitter;
-        _name = start.Run.Job.Name;
-        var job = new RunningJob(start, _hub.Hospitals, Now);
-        var first = job.Run.Start(start.Weights);
-        var decision = _state.DecideJob(_name, start.Run.Hash, start.Roster, first.Weights.Hash, Now);
+        _name = start.Job.Job.Terms.FullName;
+        var decision = _state.DecideJob(_name, start.Job.Hash, start.Roster, Now);
         if (decision is Decision<FederationEvent>.Rejected rejected)
         {
             Effects.Send(submitter, new JobProtocol.JobRefused(_name, rejected.Reason));
             return;
         }
-        _job = job;
-        if (_state.Rounds.IsEmpty)
-            _store.Save(first, committed: State.Empty, () => Begin(decision, first));
+
+        Record(((Decision<FederationEvent>.Accepted)decision).Events);
+        var job = _job = new RunningJob(start, _hub, Now);
+        var heads = _state.Witness.Of(_state.Roster);
+        job.Witness = job.Witness.Remember(heads);
+        _haveExplained.Clear();
+        _hasAsked = true;
+        Effects.Send(submitter, new JobProtocol.JobStarted(_name, DescribeRecords().Committed) { Ledgers = heads });
+        Effects.Add(new AllowFiles(_name, FileBytesForTables + FileBytesPerModelByte * start.Job.Outline.ModelBytes));
+        // After a restart, the journal may have the result already, or an offer that the hospitals have answered.
+        if (_state.Result is { } result && (result.IsFinal || start.WantsNewestModel))
+            Finish(result);
+        else if (_state.Open is { Offer: var open } && !start.WantsNewestModel)
+        {
+            job.WantsKeys = false;
+            Supervise(job, open);
+        }
         else
-            _store.Load(_state.Rounds[^1], state => Begin(decision, state));
+            OpenNext(job);
     }
 
-    private void Begin(Decision<FederationEvent> accepted, State state)
+    private void OpenNext(RunningJob job)
     {
-        Record(((Decision<FederationEvent>.Accepted)accepted).Events);
-        var started = new JobProtocol.JobStarted(_name, [.. _state.Rounds]) { Ledgers = ListLedgers() };
-        Effects.Send(_submitter, started);
-        Publish(state);
-        // Hospitals in the hub's own process share this memory. They may have lost the end of their journals.
-        if (!_state.Rounds.IsEmpty)
-            _hub.Models.Open(_name).Trust(new ModelClaim(_job!.Run.Hash, _state.Next.Round, state.Hash));
-        OpenNext();
+        if (job.AbortReason is { } reason)
+            Fail(HubFaults.JobAborted, reason);
+        else if (!job.IsConcluding && !HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
+            Wait(job, "A hospital of the study has left the federation.");
+        else if (!job.IsConcluding && job.Invite(_state, epoch: null) is Invitation.Blocked blocked)
+            Wait(job, blocked.Reason);
+        else if (NeedsEpoch(job))
+            BeginEpoch(job);
+        else
+            UseEpoch(job);
     }
 
-    private ImmutableArray<SignedLedgerHead> ListLedgers() => _state.Witness.Of(_state.Roster);
-
-    private void Publish(State state)
+    // A hospital that has left the study must not have the next key.
+    private bool NeedsEpoch(RunningJob job)
     {
-        _job!.State = state;
-        _hub.Models.Open(_name).Add(state);
+        if (job.WantsKeys || _state.Epoch is not { } epoch)
+            return true;
+        var hasLeavers = _refusals.Values.Any(refusal =>
+            refusal.Reason == DropReason.NotApproved && HospitalSet.Holds(epoch.Members, refusal.Hospital));
+        return _hub.HospitalsUseMasks
+            && (hasLeavers || _hub.Identity.Roster.HashKeys(epoch.Members) != epoch.MemberKeys);
     }
 
-    private void OpenNext()
+    private void BeginEpoch(RunningJob job)
     {
-        try
+        job.WantsKeys = false;
+        var opening = _opening = new EpochOpening(_state.Next, job, _hub, Effects);
+        opening.Begin(job.ListCandidates(_state, _refusals), Now);
+        OnOpeningMoved(job, opening);
+    }
+
+    private void OnOpeningMoved(RunningJob job, EpochOpening opening)
+    {
+        if (!opening.IsOver)
+            return;
+        _opening = null;
+        job.Outside.Clear();
+        foreach (var dropout in opening.Outside)
+            NoteOutside(job, dropout);
+        if (opening.Epoch is not { } epoch)
         {
-            // Hospitals forget a job that pauses. After its last round, they could then never sign the result.
-            if (_job!.AbortReason is { } reason && !IsReadyToSign(_job))
-                Fail(HubFaults.JobAborted, reason);
-            else if (_job.Run.NextStep(_job.State) is { } step)
-                Open(_job, step);
-            else
-                Finish(_job);
-        }
-        catch (FaultException e)
-        {
-            Fail(e.Faults[0]);
-        }
-    }
-
-    private static bool IsReadyToSign(RunningJob job) => job.Run.NextStep(job.State) is null;
-
-    private void Open(RunningJob job, Step step)
-    {
-        if (job.TakeFirstModel(step) is { } model)
-            Effects.Send(_submitter, new JobProtocol.ModelDecided(model.Description));
-        if (!HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
-        {
-            Wait("A hospital of the study has left the federation.");
+            var quorum = job.Signed.Quorum;
+            var dropped = _state.Roster.Select(one => ExplainAbsence(job, one)).Where(drop => drop.Detail.Length > 0);
+            OnAttemptFailed(job, Shortage.Explain(_state.Next, [], quorum, _state.Roster.Length, [.. dropped]));
             return;
         }
 
-        switch (job.Invite(step, _state.Roster))
-        {
-            case Invitation.Blocked blocked:
-                Wait(blocked.Reason);
-                break;
-            case Invitation.Ready invited:
-                OpenAttempt(job, invited);
-                break;
-        }
+        // Only a refusal that lasts is still true for a hospital that has said Hello.
+        _refusals = _refusals.RemoveRange(epoch.Members.Where(member =>
+            _refusals.GetValueOrDefault(member) is { Reason: DropReason.NotApproved }));
+        Record(new FederationEvent.EpochBegun(Now, epoch));
+        UseEpoch(job);
     }
 
-    private void OpenAttempt(RunningJob job, Invitation.Ready invited)
+    private void UseEpoch(RunningJob job)
     {
-        var id = _state.Next;
-        var cohort = invited.Cohort;
-        var round = job.Run.PlanRound(job.State, cohort);
-        var rules = round.Quorum.Cohort;
-        if (invited.NeedsAll)
-            rules = rules with { Require = cohort };
-        var previousSum = _state.Rounds.IsEmpty ? Digest.Of([]) : _state.Rounds[^1].Sum;
-        var order = new SupervisionProtocol.OpenRound(
-            id, job.Run.Compiled, _state.Model, previousSum, cohort, round.Shape)
+        if (job.IsConcluding)
+            Conclude(job);
+        else if (job.Invite(_state, _state.Epoch) is var invitation && invitation is Invitation.Ready ready)
+            MakeOffer(job, ready.Cohort);
+        else
+            Wait(job, ((Invitation.Blocked)invitation).Reason);
+    }
+
+    private void MakeOffer(RunningJob job, ImmutableArray<HospitalId> cohort)
+    {
+        var offer = job.CreateOffer(_state, cohort, _refusals);
+        var quorum = job.Signed.ChooseQuorum(cohort);
+        if (!job.Signed.Outline.HasNoise && !_state.Rejected.IsEmpty)
+            quorum = quorum with { Cohort = quorum.Cohort with { Require = _state.Rejected } };
+        if (!Shortage.AreEnough(offer.Invited, quorum, cohort.Length))
         {
-            Findings = job.State.Findings.Hash,
-            State = job.State.Hash,
-            Start = job.Run.NameStart(),
-            Ledgers = _state.Witness.Remember(job.Ledgers).Of(cohort),
-            AsksFirst = job.MustAskBefore(round.Step),
+            OnAttemptFailed(
+                job, Shortage.Explain(offer.Id, offer.Invited, quorum, cohort.Length, ListAbsent(job, offer)));
+            return;
+        }
+
+        Record(new FederationEvent.OfferMade(Now, offer));
+        Supervise(job, offer);
+        foreach (var outsider in job.ChooseProbed(job.ListCandidates(_state, _refusals), _state.Epoch!, Now))
+            Effects.Tell(outsider, EpochOpening.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
+    }
+
+    private void Supervise(RunningJob job, Offer offer)
+    {
+        var previous = _state.Rounds.IsEmpty ? null : _state.Rounds[^1];
+        var offered = new RoundProtocol.Offered(offer, job.TakeStage())
+        {
+            Previous = previous?.Sum.Vector.Words.IsLarge == false ? previous.Sum : null,
+            Reported = Reported,
+        };
+        _supervisor = new Peer.Child($"round-{offer.Id.Round}-{offer.Id.Attempt}-{++_supervisors}");
+        Effects.Add(new StartSupervisor(_supervisor, offer));
+        Effects.Send(_supervisor, new SupervisionProtocol.OpenRound(offered, job.Signed, ListAbsent(job, offer))
+        {
+            Previous = previous?.Record.Included ?? [],
             Refusals = [.. _refusals.Values.OrderBy(refusal => refusal.Hospital)],
-        };
-
-        var supervisor = new Peer.Child($"round-{id.Round}-{id.Attempt}");
-        _attempt = new Attempt(supervisor, round);
-        _children.Add(supervisor);
-        _hasOffered = true;
-        Effects.Add(new StartSupervisor(supervisor, id, rules));
-        Effects.Send(supervisor, order);
+        });
     }
 
-    // The scheduler starts the job again when it can continue.
-    private void Wait(string reason)
+    private ImmutableArray<Dropout> ListAbsent(RunningJob job, Offer offer)
     {
-        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason) { Required = _job!.FixedHospitals ?? [] });
-        _job = null;
-        _hub.Models.Forget(_name);
+        if (offer.Invited.Length == offer.Cohort.Length)
+            return [];
+        return [.. offer.Cohort.Except(offer.Invited).Select(hospital => ExplainAbsence(job, hospital))];
     }
 
-    private void Fold(SupervisionProtocol.RoundEnded ended)
+    private Dropout ExplainAbsence(RunningJob job, HospitalId hospital)
     {
-        var job = _job!;
-        UpdateBuffers.Settle(job.State.Weights.Bytes);
-        _attempt = _attempt! with { Ended = ended };
-        try
+        if (_refusals.GetValueOrDefault(hospital) is { IsLasting: true } refusal)
+            return refusal;
+        if (_hub.Hospitals.ExplainAbsence(hospital) is { } why)
+            return Dropout.NotAsked(hospital, RoundPhase.Training, why);
+        return job.Outside.GetValueOrDefault(hospital)
+            ?? Dropout.NotAsked(hospital, RoundPhase.Training, "it joins with the next keys");
+    }
+
+    // A hospital outside the epoch joins before the next round, if it can.
+    private void OnProbeAnswered(RunningJob job, IRoundAnswer answer)
+    {
+        if (_state.Epoch is not { } epoch)
+            return;
+        var isMember = HospitalSet.Holds(epoch.Members, answer.Hospital);
+        if (answer is EpochProtocol.HelloSent && !isMember)
+            job.WantsKeys = true;
+        else if (answer is RoundProtocol.Declined declined && !isMember)
+            NoteOutside(job, Dropout.Of(declined, RoundPhase.Keys));
+    }
+
+    private void NoteOutside(RunningJob job, Dropout dropout)
+    {
+        var known = _refusals.GetValueOrDefault(dropout.Hospital);
+        if (dropout.Reason != DropReason.Silent && (known?.Reason, known?.Number) != (dropout.Reason, dropout.Number))
+            Effects.Warn("Job {Job}: {Hospital} is out: {Reason}, {Detail}", _name, dropout.Hospital, dropout.Reason,
+                dropout.Detail);
+        job.Outside[dropout.Hospital] = dropout;
+        RememberRefusals([dropout]);
+    }
+
+    private void OnAttemptEnded(RunningJob job, SupervisionProtocol.ISupervisionMessage outcome)
+    {
+        switch (outcome)
         {
-            var round = PlanAgain(_attempt.Round, ended);
-            if (round.Code.Decode(ended.Residues.AsMemory(), ended.Survivors.Length) is not { } sum)
-                Reject(ended, SumFaults.SecaggBadSum, "The open sum is inconsistent.");
-            else if (round.FindShortage(sum) is { } shortage)
-                Reject(ended, HubFaults.TooFewHospitals, shortage);
-            else
-                SaveNext(round, ended, sum);
+            case SupervisionProtocol.RoundEnded ended:
+                _archive.KeepSum(ended.Sum.Vector.Words, _state, () => Commit(job, ended));
+                break;
+            case SupervisionProtocol.RoundFailed failed:
+                OnAttemptFailed(job, failed);
+                break;
+            case SupervisionProtocol.Agreed { Reason: DropReason.Rejected } agreed:
+                ImmutableArray<Dropout> rejecting = [.. agreed.Dropped.Where(
+                    drop => drop.Reason == DropReason.Rejected)];
+                var names = string.Join(", ", rejecting.Select(drop => drop.Hospital));
+                OnAttemptFailed(
+                    job, new SupervisionProtocol.RoundFailed(_state.Rounds[^1].Record.Id, SumFaults.SecaggBadSum,
+                    $"The sum has failed the check of {names}. The hub's copy or a hospital's vector was wrong.",
+                    rejecting));
+                break;
+            case SupervisionProtocol.Agreed { Reason: DropReason.OtherDraw } agreed when job.WantedDraw is null:
+                job.WantedDraw = Math.Max(0, agreed.Subject);
+                OpenNext(job);
+                break;
+            case SupervisionProtocol.Agreed { Reason: DropReason.Done } when !_state.Rounds.IsEmpty:
+                job.IsConcluding = true;
+                OpenNext(job);
+                break;
+            case SupervisionProtocol.Agreed agreed:
+                OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
+                    agreed.Id, SumFaults.SecaggPlanMismatch, "The hospitals expect another round.", agreed.Dropped));
+                break;
         }
-        catch (FaultException e)
-        {
-            Discard(ended, e.Faults[0]);
-        }
     }
 
-    // A restarted round keeps its hospitals, even if this machine would now invite others.
-    private static RoundTask PlanAgain(RoundTask round, SupervisionProtocol.RoundEnded ended)
+    // The next offer is part of the same write.
+    private void Commit(RunningJob job, SupervisionProtocol.RoundEnded ended)
     {
-        var cohort = ended.Survivors.Union(ended.Dropped.Select(drop => drop.Hospital)).Order().ToImmutableArray();
-        return cohort.SequenceEqual(round.Cohort) ? round : round.Run.PlanRound(round.State, cohort);
-    }
-
-    // The sum does not count. Another attempt may give a better one.
-    private void Reject(SupervisionProtocol.RoundEnded ended, FaultNumber number, string reason) =>
-        OnAttemptFailed(new(ended.Id, number, reason, ended.Dropped) { Ledgers = ended.Ledgers });
-
-    // The sum ends the job. If the job is submitted again, a new attempt asks the hospitals.
-    private void Discard(SupervisionProtocol.RoundEnded ended, Fault fault)
-    {
-        RecordFailure(new(ended.Id, fault.Number, fault.What, ended.Dropped) { Ledgers = ended.Ledgers });
-        Fail(fault with { What = $"Round {ended.Id.Round}: {fault.What}" });
-    }
-
-    private void SaveNext(RoundTask round, SupervisionProtocol.RoundEnded ended, DecodedSum sum)
-    {
-        var next = round.Run.Fold(round, sum);
-        var record = round.Describe(ended.Id, ended.Survivors, sum, next) with
-        {
-            Dropped = ended.Dropped,
-            Sum = ended.SumHash,
-            BytesUp = ended.BytesUp,
-            BytesDown = (long)next.Weights.Bytes * round.Cohort.Length,
-        };
-        _store.Save(next, committed: round.State, () => Commit(record, ended, next));
-    }
-
-    private void Commit(RoundRecord described, SupervisionProtocol.RoundEnded ended, State next)
-    {
-        var record = described with { Duration = Now - ended.OpenedAt };
-        Record(((Decision<FederationEvent>.Accepted)_state.DecideCommit(record, Now, ended.Ledgers)).Events);
-        _refusals = _refusals.RemoveRange(record.Included);
-        RememberRefusals(record.Dropped);
-        Publish(next);
-
-        Effects.Send(_submitter, new JobProtocol.RoundReported(record) { Ledgers = ended.Ledgers });
-        CloseAttempt(ended.Id, record.Model);
-        OpenNext();
+        var notes = ended.Sum.Contributions.Select(part => part.Note).OfType<SignedLedgerHead>();
+        var heads = job.Witness.NewsIn([.. notes], _hub.Identity.Roster);
+        var followers = job.ListCandidates(_state, _refusals);
+        var committed = _state.Commit(ended, heads, followers, _hub.KeptSumBytes, Now);
+        Record(committed);
+        WriteLetters();
+        job.Witness = job.Witness.Remember(heads);
+        job.WantedDraw = null;
+        job.WantsKeys |= ended.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
+        if (!_refusals.IsEmpty)
+            _refusals = _refusals.RemoveRange(committed.Record.Included);
+        RememberRefusals(ended.Dropped);
+        Effects.Send(_submitter, new JobProtocol.RoundReported(committed.Record) { Ledgers = heads });
+        OpenNext(job);
     }
 
     private void RememberRefusals(ImmutableArray<Dropout> dropped)
@@ -316,93 +398,118 @@ public sealed class CoordinatorMachine : StateMachine
             _refusals = _refusals.SetItem(dropout.Hospital, dropout);
     }
 
-    private void OnAttemptFailed(SupervisionProtocol.RoundFailed failed)
+    // The hub takes each round's progress once, and one reason from each hospital.
+    private void Keep(Letter letter)
     {
-        var round = _attempt!.Round;
-        RecordFailure(failed);
-        Fault? end = null;
-        // A failure from before the job was submitted again does not count: its cause may be gone.
-        if (failed.At < _job!.SubmittedAt)
-            _refusals = [];
-        else
-            end = JobEnd.After(round, failed, _state.AttemptsSince(_job.SubmittedAt));
+        if (letter.CountBytes() > Letter.MostBytes)
+            return;
+        var isProgress = letter.Round > Reported && letter.Round <= _state.Rounds.Count
+            && letter.Hospital == _state.Open?.Offer.Invited[0];
+        if (isProgress || letter.Round == 0 && _haveExplained.Add(letter.Hospital))
+            _letters.Add(letter);
+    }
+
+    private void WriteLetters()
+    {
+        if (_letters.Count > 0)
+            Record(new FederationEvent.LettersKept(Now, [.. _letters]));
+        _letters.Clear();
+    }
+
+    private void OnAttemptFailed(RunningJob job, SupervisionProtocol.RoundFailed failed)
+    {
+        // Only a recovery can show which events the journals hold. The open attempt then continues.
+        if (failed.Number == FileFaults.JournalFailed)
+        {
+            Fail(failed.Number, failed.Reason);
+            return;
+        }
+
+        var cohort = _state.Open?.Offer.Cohort ?? ChooseCohort(job);
+        WriteLetters();
+        Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
+        RememberRefusals(failed.Dropped);
+        var end = JobEnd.After(job.Signed, cohort, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+        if (job.Start.WantsNewestModel)
+            end ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
+
         var report = new JobProtocol.AttemptReported(failed.Id, failed.Number, failed.Reason, failed.Dropped);
-        Effects.Send(_submitter, report with { Ledgers = failed.Ledgers, EndsJob = end is not null });
-        if (_job.AbortReason is { } reason)
+        Effects.Send(_submitter, report with { Ledgers = job.Witness.Of(_state.Roster), EndsJob = end is not null });
+        if (job.AbortReason is { } reason)
             Fail(HubFaults.JobAborted, reason);
         else if (end is not null)
             Fail(end);
         // The hub pauses briefly, then asks its hospitals again whether they approve the job.
         else
-            Wait($"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
+            Wait(job, $"The next attempt at round {failed.Id.Round} starts within seconds. The last attempt failed: "
                 + failed.Reason);
     }
 
-    private void RecordFailure(SupervisionProtocol.RoundFailed failed)
+    private ImmutableArray<HospitalId> ChooseCohort(RunningJob job) =>
+        (job.Invite(_state, epoch: null) as Invitation.Ready)?.Cohort ?? _state.Roster;
+
+    private void Conclude(RunningJob job)
     {
-        Record(((Decision<FederationEvent>.Accepted)_state.DecideFailure(failed, Now)).Events);
-        RememberRefusals(failed.Dropped);
-        CloseAttempt(failed.Id, committed: null);
+        var signers = _state.Rounds.SelectMany(round => round.Record.Included).Distinct().Order();
+        var cohort = _state.Rounds[^1].Sum.Offer.Cohort;
+        var convincing = job.Signed.Quorum.ChooseThresholds(cohort.Length).Convincing;
+        var conclusion = _conclusion = new Conclusion(
+            _state.Next, _state.Epoch!, [.. signers], convincing, job.Terms.PhaseDeadline, _hub, Effects);
+        conclusion.Begin(Now);
+        OnConclusionMoved(job, conclusion);
     }
 
-    private void CloseAttempt(RoundId id, Digest? committed)
+    private void OnConclusionMoved(RunningJob job, Conclusion conclusion)
     {
-        Effects.Send(_attempt!.Supervisor, new SupervisionProtocol.CloseRound(id, committed));
-        _attempt = null;
-    }
-
-    private void Finish(RunningJob job)
-    {
-        var result = job.Run.Finish(job.State, _state.Rounds, job.Origin.Study.Plan.Hospitals);
-        _store.SaveResult(_name, job.State, result, stored =>
+        var needsEpoch = conclusion.WantsKeys && job.SigningEpochs < MostSigningEpochs;
+        if (!needsEpoch && conclusion is { Released: null, Failure: null })
+            return;
+        conclusion.Cancel();
+        _conclusion = null;
+        if (needsEpoch)
         {
-            var finished = new JobProtocol.JobFinished(_name, job.State, result, stored);
-            // After a restart, the journal may have the signatures already.
-            if (_state.Evidence?.Claim.Result != stored)
-                AskForSignatures(job.Origin, finished);
-            else
-                End(finished);
-        });
+            job.SigningEpochs++;
+            BeginEpoch(job);
+        }
+        else if (conclusion.Released is { } released)
+            _archive.KeepResult(released, _state, kept => KeepResult(job, kept));
+        else
+            OnAttemptFailed(job, conclusion.Failure!);
     }
 
-    private void AskForSignatures(JobProtocol.JobOrigin origin, JobProtocol.JobFinished finished)
+    // Without noise, the hospitals go no further after a result.
+    private void KeepResult(RunningJob job, ReleasedResult result)
     {
-        var model = finished.Result.Parameters;
-        var claim = new ResultClaim(origin.Study, origin.Job, finished.Stored, model);
-        var hospitals = _state.Rounds.SelectMany(round => round.Included).Distinct().Order().ToImmutableArray();
-        _signing = new Signing(finished, new SignatureCollection(claim, hospitals, Now, isAfterRestart: !_hasOffered));
-        var rounds = _state.Rounds.Select(round => round.WithoutReasons());
-        var offer = new SigningProtocol.ResultOffered(_state.Next, [.. finished.Result.ToBytes()], model, [.. rounds]);
-        foreach (var hospital in hospitals)
-            Effects.Tell(hospital, offer);
-        _hasOffered = true;
-        Effects.Repeat(new LookForSigners(), LookInterval);
+        var mayContinue = job.Start.WantsNewestModel && job.Signed.Outline.HasNoise && !result.Result.HasFailed;
+        WriteLetters();
+        Record(new FederationEvent.ResultReleased(Now, result, IsFinal: !mayContinue));
+        Finish(_state.Result!);
     }
 
-    private void EndIfSigned()
+    private void Finish(FederationEvent.ResultReleased released)
     {
-        if (_signing is not { } signing || !signing.Answers.IsOver(_hub.Hospitals, Now))
-            return;
-        var identity = _hub.Identity;
-        var evidence = signing.Answers.Close(identity.Roster, [.. identity.ReadMembersFile()]);
-        Record(new FederationEvent.ResultSigned(Now, evidence));
-        End(signing.Finished);
+        Effects.Send(_submitter, new JobProtocol.JobFinished(_name, released.Result));
+        if (released.IsFinal)
+            _archive.DeleteSums(_name);
+        Release(released.IsFinal);
     }
 
-    private void End(JobProtocol.JobFinished finished)
+    // A sum or a result that is being saved is committed first.
+    private void Abort(RunningJob job, string reason)
     {
-        Effects.Send(_submitter, finished with { Evidence = _state.Evidence });
-        Release();
+        job.AbortReason = reason;
+        if (_supervisor is not null)
+            Effects.Send(_supervisor, new SupervisionProtocol.AbortRound(_state.Next, reason));
+        else if (_opening is not null || _conclusion is not null)
+            Fail(HubFaults.JobAborted, reason);
     }
 
-    // Aborts the open attempt first. If its sum is already known, the round is committed before the job ends.
-    private void Abort(JobProtocol.AbortJob asked)
+    // The scheduler starts the job again when it can continue.
+    private void Wait(RunningJob job, string reason)
     {
-        if (asked.Job != _name || _job is not { AbortReason: null })
-            return;
-        _job.AbortReason = asked.Reason;
-        if (_attempt is { Ended: null })
-            Effects.Send(_attempt.Supervisor, new SupervisionProtocol.AbortRound(_state.Next, asked.Reason));
+        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason) { Required = job.ListFixed(_state) });
+        _job = null;
+        _archive.Clear();
     }
 
     private void Fail(FaultNumber number, string reason) => Fail(new Fault(number, reason, "", JobEnd.Again));
@@ -414,53 +521,29 @@ public sealed class CoordinatorMachine : StateMachine
         if (fault.Number == FileFaults.JournalFailed)
             Effects.Stop(Peer.Self);
         else
-            Release();
+            Release(isFinal: false);
     }
 
     // Frees the job's memory here and at the hospitals. The next start asks every hospital again.
-    private void Release()
+    private void Release(bool isFinal)
     {
-        if (_hasOffered)
+        if (_hasAsked)
         {
-            var closed = new RoundProtocol.JobClosed(_state.Next);
+            // No offer has named this attempt.
+            var closed = new RoundProtocol.JobClosed(_state.Next with { Attempt = _state.Next.Attempt + 1 }, isFinal);
             foreach (var hospital in _state.Roster)
                 Effects.Tell(hospital, closed);
         }
-        if (_job is not null)
-            _hub.Models.Forget(_name);
-        if (_signing is not null)
-            Effects.CancelTimer(new LookForSigners());
-        _signing = null;
+        if (_supervisor is not null)
+            Effects.Stop(_supervisor);
+        _opening?.Cancel();
+        _conclusion?.Cancel();
+        _archive.Clear();
+        _opening = null;
+        ForgetSupervisor();
+        _conclusion = null;
         _job = null;
-        _hasOffered = false;
+        _hasAsked = false;
         _refusals = [];
-    }
-
-    // A supervisor first tells the hospitals that its attempt is over. So wait until it has stopped.
-    private void Dismiss()
-    {
-        _isDismissed = true;
-        Release();
-        if (_children.Count == 0 || _attempt is not null)
-            Effects.Stop(Peer.Self);
-    }
-
-    private void OnChildStopped(Peer child)
-    {
-        _children.Remove(child);
-        if (child == _attempt?.Supervisor)
-            Fail(FileFaults.JournalFailed, "The journal of the round cannot be read.");
-        else if (_isDismissed && _children.Count == 0)
-            Effects.Stop(Peer.Self);
-    }
-
-    /// <summary>The job is finished, and waits for the hospitals' signatures.</summary>
-    private sealed record Signing(JobProtocol.JobFinished Finished, SignatureCollection Answers);
-
-    /// <summary>The attempt that is open.</summary>
-    private sealed record Attempt(Peer.Child Supervisor, RoundTask Round)
-    {
-        /// <summary>Null until the sum is open.</summary>
-        public SupervisionProtocol.RoundEnded? Ended { get; init; }
     }
 }

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Adding;
-using FedActors.Hub.Faults;
-using FedActors.Protocol.Faults;
+using FedActors.Hub.Rounds;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -10,131 +10,182 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Jobs;
 
-/// <summary>The coordinator's state: the job, its hospitals, the committed rounds, and the next round.</summary>
+/// <summary>The coordinator's state: the job, its hospitals, the sealed sums of its rounds, and the open offer.
+/// </summary>
 public sealed record FederationState
 {
+    // Active hospitals store their state within 16 MiB of sums, and say so two rounds later.
+    private const long LeastKeptBytes = 64 << 20;
+    private const int LeastKeptSums = 3;
+
     public static FederationState Empty { get; } = new();
 
     /// <summary>The job's name, or null before one was accepted.</summary>
     public string? Job { get; private init; }
 
-    public Digest PlanHash { get; private init; }
+    /// <summary>As <see cref="SignedJob.Hash"/>.</summary>
+    public Digest Signed { get; private init; }
 
     public ImmutableArray<HospitalId> Roster { get; private init; } = [];
 
-    /// <summary>The model the next round starts from.</summary>
-    public Digest Model { get; private init; }
+    /// <summary>The newest epoch; null before the first.</summary>
+    public EpochName? Epoch { get; private init; }
 
-    /// <summary>Committed rounds in order. The record of round r has index r - 1.</summary>
-    public ImmutableList<RoundRecord> Rounds { get; private init; } = [];
+    /// <summary>The serial of that epoch's last offer.</summary>
+    public long Serial { get; private init; }
+
+    /// <summary>The offer whose attempt has not ended; else null.</summary>
+    public FederationEvent.OfferMade? Open { get; private init; }
+
+    /// <summary>Committed rounds in order. Round r has index r - 1.</summary>
+    public ImmutableList<FederationEvent.RoundCommitted> Rounds { get; private init; } = [];
+
+    /// <summary>The hospitals of a rejected sum of the next round; empty if it has had none.</summary>
+    public ImmutableArray<HospitalId> Rejected { get; private init; } = [];
+
+    /// <summary>The first round whose large sum the hub still has.</summary>
+    public int KeptFrom { get; private init; } = 1;
 
     /// <summary>The last link of the <see cref="AuditChain"/>.</summary>
     public Digest Link { get; private init; }
 
-    /// <summary>Attempts at the next round that ended without a sum.</summary>
-    public int FailedAttempts { get; private init; }
-
     /// <summary>The last heads of privacy ledgers that the hospitals showed.</summary>
     public LedgerWitness Witness { get; private init; } = LedgerWitness.Empty;
 
-    /// <summary>All attempts that ended without a sum, in order. They explain why a round took several
-    /// attempts.</summary>
+    /// <summary>All attempts that ended without a sum, in order.</summary>
     public ImmutableList<FederationEvent.AttemptFailed> Failures { get; private init; } = [];
 
-    /// <summary>The hospitals' signatures of the result. Null before the job's end.</summary>
-    public ResultEvidence? Evidence { get; private init; }
+    public ImmutableList<Letter> Letters { get; private init; } = [];
+
+    /// <summary>The newest round that a letter describes.</summary>
+    public int Reported { get; private init; }
+
+    /// <summary>Null until the hospitals have released a result, and again if the job goes on after that.</summary>
+    public FederationEvent.ResultReleased? Result { get; private init; }
 
     /// <summary>The next attempt.</summary>
-    public RoundId Next =>
-        new(Job ?? throw new InvalidOperationException("No job was accepted."), Rounds.Count + 1, FailedAttempts + 1);
+    public RoundId Next => new(
+        Job ?? throw new InvalidOperationException("No job was accepted."),
+        Rounds.Count + 1,
+        FailedAttempts.GetValueOrDefault(Rounds.Count + 1) + 1);
+
+    private ImmutableDictionary<int, int> FailedAttempts { get; init; } = [];
+
+    private ImmutableDictionary<HospitalId, int> Stored { get; init; } = [];
 
     /// <summary>Accepts a job or continues the same job. Hospitals may have joined or left since.</summary>
     public Decision<FederationEvent> DecideJob(
-        string job, Digest planHash, ImmutableArray<HospitalId> roster, Digest initialModel, DateTimeOffset now)
+        string job, Digest signed, ImmutableArray<HospitalId> roster, DateTimeOffset now)
     {
         if (Job is null)
-            return Decision<FederationEvent>.Accept(
-                new FederationEvent.JobAccepted(now, job, planHash, roster.Sort(), initialModel));
-        if (job != Job || planHash != PlanHash)
+            return Decision<FederationEvent>.Accept(new FederationEvent.JobAccepted(now, job, signed, roster.Sort()));
+        if (job != Job || signed != Signed)
             return Decision<FederationEvent>.Reject($"This journal holds job '{Job}' with another plan or other data.");
         return roster.Sort().SequenceEqual(Roster)
             ? Decision<FederationEvent>.Accept()
             : Decision<FederationEvent>.Accept(new FederationEvent.RosterChanged(now, roster.Sort()));
     }
 
-    /// <summary>
-    /// Attempts at the next round that failed since <paramref name="submitted"/>, also before a restart of the hub. An
-    /// attempt does not count if the journal failed, an operator ended it, or the list of members changed.
-    /// </summary>
-    public int AttemptsSince(DateTimeOffset submitted) => Failures.Count(failure =>
-        failure.Id.Round == Next.Round && failure.At >= submitted && !IsInterruption(failure.Number));
+    /// <summary>The attempts at the next round that failed since this time, also before a restart of the hub.</summary>
+    public IEnumerable<FederationEvent.AttemptFailed> ListFailuresSince(DateTimeOffset submitted) =>
+        Failures.Where(failure => failure.Id.Round == Next.Round && failure.At >= submitted);
 
-    /// <summary>Whether the fault only interrupts a job. Only the hub itself can report such a fault.</summary>
-    public static bool IsInterruption(FaultNumber number) =>
-        number.IsAnyOf(FileFaults.JournalFailed, HubFaults.JobAborted, HubFaults.MembersChanged);
+    /// <summary>The names of the large sums that the hub must keep.</summary>
+    public ImmutableArray<Digest> ListKeptSums() =>
+        [.. Rounds.Skip(KeptFrom - 1).Select(round => round.Sum.Vector.Words.File).OfType<Digest>()];
 
-    /// <summary>
-    /// Commits a round whose model is durable. If the round is already committed, this agrees and writes nothing.
-    /// </summary>
-    /// <param name="ledgers">Heads of privacy ledgers that hospitals showed in the round. Their signatures were
-    /// checked.</param>
-    public Decision<FederationEvent> DecideCommit(
-        RoundRecord record, DateTimeOffset now, params ImmutableArray<SignedLedgerHead> ledgers)
+    /// <summary>The event that commits the open attempt.</summary>
+    /// <param name="ledgers">As <see cref="FederationEvent.RoundCommitted.Ledgers"/>.</param>
+    /// <param name="followers">The hospitals that may still need sums.</param>
+    /// <param name="mostBytes">As <see cref="HubContext.KeptSumBytes"/>.</param>
+    public FederationEvent.RoundCommitted Commit(
+        SupervisionProtocol.RoundEnded ended, ImmutableArray<SignedLedgerHead> ledgers,
+        IEnumerable<HospitalId> followers, long mostBytes, DateTimeOffset now)
     {
-        if (record.Id.Job == Job && record.Id.Round <= Rounds.Count)
-            return Rounds[record.Id.Round - 1].Model == record.Model
-                ? Decision<FederationEvent>.Accept()
-                : Decision<FederationEvent>.Reject($"Round {record.Id.Round} is committed with another model.");
-        if (record.Id != Next)
-            return Decision<FederationEvent>.Reject($"{record.Id} is not the next round: {Next} is.");
-        var committed = new FederationEvent.RoundCommitted(now, record) { Ledgers = ledgers };
-        return Decision<FederationEvent>.Accept(committed with { Link = AuditChain.After(Link, committed) });
+        var sum = ended.Sum;
+        var words = sum.Vector.Words;
+        var record = new CommittedSum(ended.Id, sum.ListHospitals(), ended.Dropped)
+        {
+            Iteration = ended.Iteration,
+            IsGuarded = sum.Offer.IsGuarded,
+            BytesUp = words.Length * sum.Contributions.Length,
+            BytesDown = words.Length * sum.Offer.Cohort.Length,
+            Duration = now - Open!.At,
+        };
+        var keptFrom = KeptFrom;
+        if (words.IsLarge)
+            keptFrom = ChooseKeptFrom(AddStored(record, ended.Stored), followers, words.Length, mostBytes);
+        var committed = new FederationEvent.RoundCommitted(
+            now, record, sum.With(BlobProtocol.Strip(words)), ended.Stored, keptFrom, ledgers);
+        return committed with { Link = AuditChain.After(Link, committed) };
     }
-
-    /// <summary>Records that an attempt failed. If the attempt had already ended, this agrees and writes
-    /// nothing.</summary>
-    public Decision<FederationEvent> DecideFailure(SupervisionProtocol.RoundFailed failed, DateTimeOffset now) =>
-        failed.Id == Next
-            ? Decision<FederationEvent>.Accept(
-                new FederationEvent.AttemptFailed(now, failed.Id, failed.Number, failed.Reason, failed.Dropped)
-                {
-                    Ledgers = failed.Ledgers,
-                })
-            : Decision<FederationEvent>.Accept();
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
     public FederationState Apply(FederationEvent @event) => @event switch
     {
-        FederationEvent.JobAccepted e when Job is null => this with
+        FederationEvent.JobAccepted e when Job is null =>
+            this with { Job = e.Job, Signed = e.Signed, Roster = e.Roster, Link = AuditChain.Begin(e) },
+        _ when Job is null => throw CannotFollow(@event),
+        FederationEvent.RosterChanged e => this with { Roster = e.Roster, Link = AuditChain.After(Link, e) },
+        FederationEvent.EpochBegun e => this with { Epoch = e.Epoch, Serial = 0, Open = null },
+        FederationEvent.OfferMade e when e.Offer.Id == Next && e.Offer.Epoch == Epoch?.Id && e.Offer.Serial > Serial =>
+            this with { Open = e, Serial = e.Offer.Serial },
+        FederationEvent.RoundCommitted e when e.Record.Id == Next && e.Link == AuditChain.After(Link, e) => this with
         {
-            Job = e.Job,
-            PlanHash = e.PlanHash,
-            Roster = e.Roster,
-            Model = e.InitialModel,
-            Link = AuditChain.Begin(e),
-        },
-        FederationEvent.RosterChanged e when Job is not null => this with
-        {
-            Roster = e.Roster,
-            Link = AuditChain.After(Link, e),
-        },
-        FederationEvent.RoundCommitted e when Job is not null && e.Record.Id == Next
-            && e.Link == AuditChain.After(Link, e) => this with
-            {
-                Link = e.Link,
-                Model = e.Record.Model,
-                Rounds = Rounds.Add(e.Record),
-                FailedAttempts = 0,
-                Witness = Witness.Remember(e.Ledgers),
-            },
-        FederationEvent.AttemptFailed e when Job is not null && e.Id == Next => this with
-        {
-            FailedAttempts = FailedAttempts + 1,
-            Failures = Failures.Add(e),
+            Link = e.Link,
+            Rounds = Rounds.Add(e),
+            Open = null,
+            Rejected = [],
+            Result = null,
+            KeptFrom = e.KeptFrom,
+            Stored = AddStored(e.Record, e.Stored),
             Witness = Witness.Remember(e.Ledgers),
         },
-        FederationEvent.ResultSigned e when Job is not null => this with { Evidence = e.Evidence },
-        _ => throw new InvalidOperationException(
-            $"After {Rounds.Count} rounds of '{Job}' there can be no {@event.GetType().Name}."),
+        FederationEvent.AttemptFailed e when e.Id == Next => AddFailure(e),
+        FederationEvent.AttemptFailed e when !Rounds.IsEmpty && e.Id == Rounds[^1].Record.Id => AddFailure(e) with
+        {
+            Link = AuditChain.After(Link, e),
+            Rounds = Rounds.RemoveAt(Rounds.Count - 1),
+            Rejected = Rounds[^1].Record.Included,
+            Reported = Math.Min(Reported, Rounds.Count - 1),
+        },
+        FederationEvent.LettersKept e => this with
+        {
+            Letters = Letters.AddRange(e.Letters),
+            Reported = Math.Max(Reported, e.Letters.Max(letter => letter.Round)),
+        },
+        FederationEvent.ResultReleased e => this with { Result = e, Open = null },
+        _ => throw CannotFollow(@event),
     };
+
+    private InvalidOperationException CannotFollow(FederationEvent @event) =>
+        new($"After {Rounds.Count} rounds of '{Job}' there can be no {@event.GetType().Name}.");
+
+    private FederationState AddFailure(FederationEvent.AttemptFailed failure) => this with
+    {
+        Open = null,
+        Failures = Failures.Add(failure),
+        FailedAttempts = FailedAttempts.SetItem(failure.Id.Round, failure.Id.Attempt),
+    };
+
+    private ImmutableDictionary<HospitalId, int> AddStored(CommittedSum record, ImmutableArray<int> stored) =>
+        Stored.SetItems(record.Included.Zip(stored, KeyValuePair.Create).Where(pair => pair.Value > 0));
+
+    // A sum is kept until every follower has stored a later state, or until the newer sums fill the limit.
+    private int ChooseKeptFrom(
+        ImmutableDictionary<HospitalId, int> stored, IEnumerable<HospitalId> followers, long newest, long mostBytes)
+    {
+        var needed = followers.Select(hospital => stored.GetValueOrDefault(hospital)).DefaultIfEmpty().Min() + 1;
+        var room = Math.Max(mostBytes, LeastKeptBytes + LeastKeptSums * newest) - newest;
+        var first = Rounds.Count + 1;
+        while (first > Math.Max(KeptFrom, needed))
+        {
+            var older = Rounds[first - 2].Sum.Vector.Words;
+            room -= older.IsLarge ? older.Length : 0;
+            if (room < 0)
+                break;
+            first--;
+        }
+        return first;
+    }
 }

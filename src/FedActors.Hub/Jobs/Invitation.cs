@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Steps;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Jobs;
 
@@ -13,8 +12,7 @@ public abstract record Invitation
 {
     /// <summary>The round can begin.</summary>
     /// <param name="Cohort">The invited hospitals, sorted.</param>
-    /// <param name="NeedsAll">Whether some of them only sign a sum over all invited hospitals.</param>
-    public sealed record Ready(ImmutableArray<HospitalId> Cohort, bool NeedsAll) : Invitation;
+    public sealed record Ready(ImmutableArray<HospitalId> Cohort) : Invitation;
 
     /// <summary>The job waits. Nothing has failed.</summary>
     /// <param name="Reason">Whole sentences for an operator, with what to do.</param>
@@ -30,8 +28,8 @@ public abstract record Invitation
         var cohort = Draw(quorum, lottery, members, present);
         var areEnough = cohort.Count(present.Contains) >= quorum.CountNeeded(cohort.Length);
         if (areEnough && quorum.Cohort.Require.All(present.Contains))
-            return new Ready(cohort, NeedsAll: false);
-        return new Blocked(HubFaults.TooFewHospitals,
+            return new Ready(cohort);
+        return new Blocked(JobFaults.TooFewHospitals,
             $"The next round needs {Needed(quorum, cohort.Length)}. {present.Count} of {members.Length} can take part "
                 + $"now. Not there: {NameAbsent(members, absence)}.");
     }
@@ -47,13 +45,13 @@ public abstract record Invitation
         return Invite(quorum.NeedingAll(members), Lottery.None, members, absence);
     }
 
-    /// <summary>Decides about a round under the rule same-hospitals.</summary>
+    /// <summary>Decides about a round of a job that needs all hospitals of its study.</summary>
     /// <param name="study">The study's hospitals, sorted.</param>
     /// <inheritdoc cref="Invite" path="/param"/>
     public static Invitation InviteStudy(ImmutableArray<HospitalId> study, Func<HospitalId, string?> absence)
     {
         if (NameAbsent(study, absence) is not { Length: > 0 } absent)
-            return new Ready(study, NeedsAll: true);
+            return new Ready(study);
         return new Blocked(JobFaults.SameHospitalsOnly,
             $"{JobFaults.SameHospitalsOnly.Code()}: Without noise, every sum must hold all hospitals of the study. "
                 + $"Not there: {absent}.");

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
+using FedActors.Hub.Rounds;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -18,53 +18,52 @@ public static class JobEnd
 
     private const int Named = 5;
 
+    // A hospital that restarts is no reason to give up. One that only says so must not keep a job busy forever.
+    private const int MostMishaps = 10;
+
     /// <summary>The fault that ends the job; null if another attempt may succeed.</summary>
-    /// <param name="attempts">As <see cref="FederationState.AttemptsSince"/> counts them.</param>
-    public static Fault? After(RoundTask round, SupervisionProtocol.RoundFailed failed, int attempts)
+    /// <param name="cohort">Of the failed attempt.</param>
+    /// <param name="failures">All attempts at this round since the job was submitted, with the failed one.</param>
+    public static Fault? After(
+        SignedJob job, ImmutableArray<HospitalId> cohort, SupervisionProtocol.RoundFailed failed,
+        ImmutableArray<FederationEvent.AttemptFailed> failures)
     {
-        var rules = round.Quorum.Cohort;
+        var quorum = job.ChooseQuorum(cohort);
+        var rules = quorum.Cohort;
         var place = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 
         ImmutableArray<Dropout> refused = [.. failed.Dropped.Where(drop => drop.IsRefusal)];
-        if (AreNeeded(refused, round))
+        if (AreNeeded(refused, quorum, cohort.Length))
             return Refuse(rules, refused, failed, place);
 
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
-        if (AreNeeded(ahead, round))
+        if (AreNeeded(ahead, quorum, cohort.Length))
             return new Fault(HubFaults.HubBehind,
                 $"{place} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
-                    + "this hub's journal is older than what they remember.", "", AdviseNewName(round.Run, failed.Id));
+                    + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
-        if (failed.Number != FileFaults.JournalFailed && attempts < rules.Attempts)
+        var counted = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
+        var mishaps = counted.Count(
+            one => one.Number.IsAnyOf(SumFaults.SecaggSecretsLost, HubFaults.DirectAttemptLost));
+        if (counted.Count - mishaps < rules.Attempts && mishaps < MostMishaps)
             return null;
         return new Fault(failed.Number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
     }
 
     private static string FindKey(FaultNumber number)
     {
-        if (number == HubFaults.TooFewHospitals)
+        if (number == JobFaults.TooFewHospitals)
             return "job.cohort.minimum";
         return number == HubFaults.HospitalRequired ? "job.cohort.require" : "";
     }
 
     // Whether the round can have no sum without these hospitals.
-    private static bool AreNeeded(ImmutableArray<Dropout> lost, RoundTask round)
+    private static bool AreNeeded(ImmutableArray<Dropout> lost, Quorum quorum, int invited)
     {
         if (lost.IsEmpty)
             return false;
-        var invited = round.Cohort.Length;
-        return invited - lost.Length < round.Quorum.CountNeeded(invited)
-            || lost.Any(drop => round.Quorum.Cohort.Require.Contains(drop.Hospital));
-    }
-
-    private static string AdviseNewName(AnalysisRun run, RoundId failed)
-    {
-        if (run.Limits.IsExact || run.Model is null)
-            return "Submit the job under another name.";
-        if (failed.Round == 1)
-            return "Submit the job under another name. This hub has no model of it.";
-        return $"Submit the job under another name with start-from = {run.Job.ShortName}: it goes on from the newest "
-            + "model that this hub has.";
+        return invited - lost.Length < quorum.CountNeeded(invited)
+            || lost.Any(drop => quorum.Cohort.Require.Contains(drop.Hospital));
     }
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
@@ -79,10 +78,13 @@ public static class JobEnd
                 + "hospitals. When they have changed the policy, submit the same file again. "
                 + "If a limit is the cause, ask for less in a job of another name.",
             DropReason.NotApproved => Consent.WithoutThem,
+            DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
             _ => $"{Again} A corrected job file needs another job.name.",
         };
         // A hospital chooses its number. It must not make the hub start the job again and again.
-        var number = first.Number is { } told && !FederationState.IsInterruption(told) ? told : failed.Number;
+        var number = first.Number is { } told && !told.IsAnyOf(FileFaults.JournalFailed, HubFaults.JobAborted)
+            ? told
+            : failed.Number;
         var lack = refused.Any(drop => rules.Require.Contains(drop.Hospital))
             ? "a hospital that the job requires is missing"
             : "too few hospitals are left";

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Results;
-using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -27,13 +25,17 @@ public static class JobProtocol
 
     /// <summary>Submitter → coordinator. Run the job, or continue it from the end of the journal.</summary>
     /// <param name="Roster">The hospitals of the study that are members now.</param>
-    /// <param name="Weights">Those that the job starts from; else no model.</param>
-    /// <param name="Origin">The hospitals sign the result for this study and job.</param>
     /// <param name="Consent">The hospitals' answers when the job was started.</param>
-    public sealed record StartJob(
-        AnalysisRun Run, ImmutableArray<HospitalId> Roster, GlobalModel Weights, JobOrigin Origin, Consent Consent)
-        : IJobMessage
+    public sealed record StartJob(SignedJob Job, ImmutableArray<HospitalId> Roster, Consent Consent) : IJobMessage
     {
+        /// <inheritdoc cref="JobStart.NominalPatients"/>
+        public long NominalPatients { get; init; }
+
+        /// <summary>The hospitals that have signed the result that the job starts from.</summary>
+        public ImmutableArray<HospitalId> Holders { get; init; } = [];
+
+        /// <summary>Whether the job makes no further round, and only asks the hospitals for its newest model.</summary>
+        public bool WantsNewestModel { get; init; }
         /// <summary>Heads of privacy ledgers that the hub knows from other jobs.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
 
@@ -41,9 +43,6 @@ public static class JobProtocol
         /// now.</summary>
         public DateTimeOffset? SubmittedAt { get; init; }
     }
-
-    /// <summary>Who asked for a job, and within which study.</summary>
-    public sealed record JobOrigin(SignedStudy Study, SignedJob Job);
 
     /// <summary>Submitter → coordinator. End the job. The coordinator closes the open attempt,
     /// then answers with <see cref="JobFailed"/>.</summary>
@@ -55,10 +54,13 @@ public static class JobProtocol
     /// <summary>Coordinator → requester.</summary>
     /// <param name="Failures">Attempts that ended without a sum.</param>
     public sealed record JobRecords(
-        ImmutableArray<RoundRecord> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage
+        ImmutableArray<CommittedSum> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage
     {
-        /// <inheritdoc cref="FederationState.Evidence"/>
-        public ResultEvidence? Evidence { get; init; }
+        /// <summary>What hospitals have written to the job's researchers, oldest first.</summary>
+        public ImmutableArray<Letter> Letters { get; init; } = [];
+
+        /// <summary>Its large payloads are only named. Null until the hospitals have released a result.</summary>
+        public ReleasedResult? Result { get; init; }
     }
 
     /// <summary>Scheduler → coordinator. Stop, once the earlier questions are answered.</summary>
@@ -68,16 +70,12 @@ public static class JobProtocol
     /// </summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
-    /// <summary>Anyone → coordinator. Asks for the bytes of the newest model. The blob store answers, or the
-    /// coordinator answers with <see cref="NoRound"/>.</summary>
-    public sealed record ModelWanted : IJobMessage;
-
     /// <summary>Coordinator → requester. There is no such round.</summary>
     public sealed record NoRound : IJobMessage;
 
     /// <summary>Coordinator → submitter. The job is durable; <paramref name="Committed"/> are the
     /// rounds it already has.</summary>
-    public sealed record JobStarted(string Job, ImmutableArray<RoundRecord> Committed) : IJobMessage
+    public sealed record JobStarted(string Job, ImmutableArray<CommittedSum> Committed) : IJobMessage
     {
         /// <summary>The newest heads of privacy ledgers in the job's journal.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
@@ -87,7 +85,7 @@ public static class JobProtocol
     public sealed record JobRefused(string Job, string Reason) : IJobMessage;
 
     /// <summary>Coordinator → submitter. A round is committed.</summary>
-    public sealed record RoundReported(RoundRecord Record) : IJobMessage
+    public sealed record RoundReported(CommittedSum Record) : IJobMessage
     {
         /// <summary>Heads of privacy ledgers that hospitals showed in the round.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
@@ -104,21 +102,8 @@ public static class JobProtocol
         public bool EndsJob { get; init; }
     }
 
-    /// <summary>Coordinator → submitter, before the first round that improves the model, also after a restart.
-    /// </summary>
-    /// <param name="Description">As <see cref="IJobModel.Description"/>, with the inputs decided.</param>
-    public sealed record ModelDecided(string Description) : IJobMessage;
-
-    /// <summary>Coordinator → submitter, which runs in the same process. The job is finished.</summary>
-    /// <param name="Stored">The name of the result in the blob store.</param>
-    public sealed record JobFinished(string Job, State State, JobResult Result, Digest Stored) : IJobMessage
-    {
-        /// <summary>The hash of the final weights.</summary>
-        public Digest Model => State.Weights.Hash;
-
-        /// <inheritdoc cref="FederationState.Evidence"/>
-        public ResultEvidence? Evidence { get; init; }
-    }
+    /// <summary>Coordinator → submitter. The hospitals have released a result.</summary>
+    public sealed record JobFinished(string Job, ReleasedResult Result) : IJobMessage;
 
     /// <summary>Coordinator → submitter. The job cannot continue. Its committed rounds stay.</summary>
     public sealed record JobFailed(string Job, Fault Fault) : IJobMessage;

@@ -1,71 +1,148 @@
 using System.Collections.Immutable;
-using FedActors.Core.Results;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Jobs;
 
-/// <summary>What a coordinator knows of its job beyond the journal, from one start until the job waits or ends.
-/// </summary>
-internal sealed class RunningJob(JobProtocol.StartJob start, IHospitalView hospitals, DateTimeOffset now)
+/// <summary>What a coordinator knows of its job beyond the journal, from one start until the job waits or ends. It
+/// chooses the hospitals and the kind of each attempt.</summary>
+internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
 {
-    private readonly Consent _consent = start.Consent;
-    private bool _hasAsked;
-    private bool _hasTrained;
+    // A hospital that is outside the epoch is asked this often whether it wants to join.
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
 
-    public AnalysisRun Run { get; } = start.Run;
+    // Beside a longer round, three more trips cost little.
+    private static readonly TimeSpan LongRound = TimeSpan.FromSeconds(5);
 
-    /// <inheritdoc cref="JobProtocol.StartJob.Origin"/>
-    public JobProtocol.JobOrigin Origin { get; } = start.Origin;
+    private readonly Dictionary<HospitalId, DateTimeOffset> _probed = [];
+    private bool _hasOffered;
+
+    public JobProtocol.StartJob Start => start;
+
+    public SignedJob Signed => start.Job;
+
+    public JobTerms Terms => start.Job.Job.Terms;
 
     /// <summary>Attempts at a round count from this time.</summary>
     public DateTimeOffset SubmittedAt { get; } = start.SubmittedAt ?? now;
 
     /// <summary>Heads of privacy ledgers that the hub knows from other jobs and from the hospitals.</summary>
-    public ImmutableArray<SignedLedgerHead> Ledgers { get; private set; } = start.Ledgers;
+    public LedgerWitness Witness { get; set; } = LedgerWitness.Empty.Remember(start.Ledgers);
 
-    /// <summary>The state of the analysis after the last committed round.</summary>
-    public State State { get; set; } = State.Empty;
+    /// <summary>Why each hospital is outside the epoch.</summary>
+    public Dictionary<HospitalId, Dropout> Outside { get; } = [];
+
+    /// <summary>Whether the next attempt needs a new epoch. So does the first one of each start.</summary>
+    public bool WantsKeys { get; set; } = true;
+
+    /// <summary>Whether the rounds are over, and the hub collects the result.</summary>
+    public bool IsConcluding { get; set; } = start.WantsNewestModel;
+
+    /// <summary>The epochs that were begun only for hospitals that shall sign.</summary>
+    public int SigningEpochs { get; set; }
+
+    /// <summary>The <see cref="Offer.Draw"/> that the hospitals have asked for; null if they have not.</summary>
+    public int? WantedDraw { get; set; }
 
     /// <summary>Why an operator has aborted or paused the job; else null.</summary>
     public string? AbortReason { get; set; }
 
-    /// <summary>The hospitals of an exact job that has a sum; else null.</summary>
-    public ImmutableArray<HospitalId>? FixedHospitals => State.Find<FixedHospitals>()?.ToIds();
+    /// <summary>The hospitals of an exact job that has a sum; else empty.</summary>
+    public ImmutableArray<HospitalId> ListFixed(FederationState state) =>
+        Signed.Outline.IsExact && !state.Rounds.IsEmpty ? state.Rounds[0].Record.Included : [];
 
-    public void Remember(ImmutableArray<SignedLedgerHead> heads) => Ledgers = Ledgers.AddRange(heads);
-
-    /// <summary>Chooses the hospitals of the next round.</summary>
-    public Invitation Invite(Step step, ImmutableArray<HospitalId> roster)
+    /// <summary>The hospitals that may be members of an epoch.</summary>
+    public ImmutableArray<HospitalId> ListCandidates(
+        FederationState state, IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
-        var candidates = new Candidates(roster, _consent, hospitals.Suspended, ExplainAbsence);
-        var quorum = Run.ChooseQuorum(step);
-        if (Run.Limits.IsExact)
-            return candidates.InviteAll(quorum, FixedHospitals ?? []);
-        return candidates.Invite(quorum, new Lottery(Run.Job.Terms.Seed, step.Iteration));
+        var all = ListFixed(state) is [_, ..] first ? first : state.Roster;
+        // A hospital whose budget is spent can still sign the result.
+        return all.RemoveAll(hospital => refusals.GetValueOrDefault(hospital) is { IsLasting: true } refusal
+            && (!IsConcluding || refusal.Reason is DropReason.NotApproved or DropReason.CannotCatchUp));
     }
 
-    /// <summary>The step's model if this is the first step that improves one; else null.</summary>
-    public IJobModel? TakeFirstModel(Step step)
+    /// <summary>The hospitals outside the epoch that shall be asked now whether they want to join.</summary>
+    public List<HospitalId> ChooseProbed(ImmutableArray<HospitalId> candidates, EpochName epoch, DateTimeOffset at)
     {
-        if (step.Model is null || _hasTrained)
-            return null;
-        _hasTrained = true;
-        return step.Model;
+        var due = new List<HospitalId>();
+        foreach (var hospital in candidates.Where(hospital => !HospitalSet.Holds(epoch.Members, hospital)))
+        {
+            if (hub.Hospitals.ExplainAbsence(hospital) is not null)
+                _probed.Remove(hospital);
+            else if (!_probed.TryGetValue(hospital, out var last) || at - last >= ProbeInterval)
+                due.Add(hospital);
+        }
+        foreach (var hospital in due)
+            _probed[hospital] = at;
+        return due;
     }
 
-    /// <summary>Whether the hospitals must say that they are ready before they answer this step. They do so before the
-    /// first step, and before each step that needs a new grant of their ledgers.</summary>
-    public bool MustAskBefore(Step step)
+    /// <summary>Chooses the cohort of the next round.</summary>
+    /// <param name="epoch">A draw prefers its members. Null before the hospitals have agreed on keys.</param>
+    public Invitation Invite(FederationState state, EpochName? epoch)
     {
-        var needsGrant = step.Noise is not null && step.Iteration <= 1;
-        var mustAsk = !_hasAsked || needsGrant;
-        _hasAsked = true;
-        return mustAsk;
+        var candidates = new Candidates(state.Roster, start.Consent, hub.Hospitals.Suspended, ExplainAbsence);
+        var draw = ChooseDraw(state);
+        var invitation = candidates.Invite(Signed, draw, ListFixed(state));
+        if (draw == 0 || epoch is null || invitation is Invitation.Blocked)
+            return invitation;
+        var members =
+            candidates with { Absence = one => ExplainAbsence(one) ?? (epoch.Members.Contains(one) ? null : "") };
+        return members.Invite(Signed, draw, []) as Invitation.Ready ?? invitation;
+    }
+
+    /// <summary>The next offer. It may invite too few hospitals.</summary>
+    public Offer CreateOffer(
+        FederationState state, ImmutableArray<HospitalId> cohort, IReadOnlyDictionary<HospitalId, Dropout> refusals)
+    {
+        var epoch = state.Epoch!;
+        var invited = cohort.RemoveAll(hospital => !HospitalSet.Holds(epoch.Members, hospital)
+            || hub.Hospitals.IsGone(hospital) || refusals.GetValueOrDefault(hospital)?.IsLasting == true);
+        var isGuarded = hub.HospitalsUseMasks && Signed.ChooseQuorum(cohort).AllowsDropouts(cohort)
+            && (!Signed.Outline.HasNoise || IsLossLikely(state, invited, refusals));
+        // Without noise, a second sum of this round must hold the same hospitals.
+        if (!Signed.Outline.HasNoise && !state.Rejected.IsEmpty)
+        {
+            invited = invited.RemoveAll(hospital => !HospitalSet.Holds(state.Rejected, hospital));
+            isGuarded = false;
+        }
+        return new Offer(
+            state.Next, epoch.Id, epoch.KeyId, state.Serial + 1, isGuarded, cohort, invited, ChooseDraw(state));
+    }
+
+    /// <summary>The hospitals say that they are ready before the first attempt of each start. So a job that cannot
+    /// run costs no privacy budget.</summary>
+    public OfferStage TakeStage()
+    {
+        var stage = _hasOffered ? OfferStage.Usual : OfferStage.Asks;
+        _hasOffered = true;
+        return stage;
+    }
+
+    // The hub does not know the next step. After a round of training, it expects another one.
+    private int ChooseDraw(FederationState state)
+    {
+        if (!Signed.DrawsHospitals)
+            return 0;
+        var last = state.Rounds.IsEmpty ? 0 : state.Rounds[^1].Record.Iteration;
+        return WantedDraw ?? (last == 0 ? 0 : last + 1);
+    }
+
+    // With noise, a lost direct attempt costs a spare release.
+    private bool IsLossLikely(
+        FederationState state, ImmutableArray<HospitalId> invited, IReadOnlyDictionary<HospitalId, Dropout> refusals)
+    {
+        if (!_hasOffered || state.Rounds.IsEmpty || 2 * state.Failures.Count >= Signed.Outline.SpareReleases)
+            return true;
+        var last = state.Rounds[^1];
+        return last.Record.Duration > LongRound || last.Sum.Contributions.Length < last.Sum.Offer.Invited.Length
+            || invited.Any(
+                hospital => refusals.ContainsKey(hospital) || hub.Hospitals.ExplainAbsence(hospital) is not null);
     }
 
     private string? ExplainAbsence(HospitalId hospital) =>
-        hospitals.ExplainAbsence(hospital) ?? _consent.ExplainAbsence(hospital);
+        hub.Hospitals.ExplainAbsence(hospital) ?? start.Consent.ExplainAbsence(hospital);
 }

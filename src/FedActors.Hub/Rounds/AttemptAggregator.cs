@@ -1,64 +1,60 @@
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Messages;
-using FedActors.Protocol.SecureSum;
+using static FedActors.Hub.Adding.AggregationProtocol;
 
 namespace FedActors.Hub.Rounds;
 
-/// <summary>Starts an aggregator for a secure sum, and gives it its task.</summary>
-/// <param name="MayBeRemote">Whether it runs on the hub's aggregator node, if there is one.</param>
-public sealed record StartAggregator(Peer.Child Child, SupervisionProtocol.BeginSession Task, bool MayBeRemote)
-    : Effect.StartChild(Child);
-
 /// <summary>
-/// The current aggregator of one attempt, and the node that it runs on. Hospitals upload only to the leading node. So
-/// that node adds large vectors itself, because forwarding them all would cost more. Their sum is a single vector and
-/// is cheap to forward. So another node opens the sum if many masks must be removed.
+/// The current aggregator of one attempt. Hospitals upload only to the leading node. So that node adds large vectors
+/// itself, because forwarding them would cost more. Small vectors go to the hub's aggregator node, if it has one. They
+/// are kept, so that this node can take over.
 /// </summary>
-internal sealed class AttemptAggregator(HubContext hub, ReactionBuilder effects)
+internal sealed class AttemptAggregator(ReactionBuilder effects)
 {
-    private RoundSpec? _spec;
+    private List<IAggregationMessage>? _unanswered = [];                        // null if they cannot be sent again
+    private Peer.Child? _child;
     private int _started;
 
-    /// <summary>Nobody while the attempt has no aggregator.</summary>
-    public Peer Peer { get; private set; } = Peer.Nobody;
+    public bool Is(Peer peer) => peer == _child;
 
-    /// <summary>Whether an earlier aggregator has failed. The next one runs on this node.</summary>
-    public bool WasLost { get; private set; }
-
-    private bool IsLarge => _spec?.Ring.Bytes > RoundProtocol.LargeBytes;
-
-    public void Start(SupervisionProtocol.BeginSession task, RoundState round)
+    public void Ask(IAggregationMessage message)
     {
-        _spec = task.Spec;
-        effects.Add(new StartAggregator(NameNext(), task, MayBeRemote(round)));
+        if (message is AddVector { Vector.Words.IsLarge: true } or UnmaskWanted { Sum.Words.IsLarge: true })
+            KeepHere();
+        _unanswered?.Add(message);
+        effects.Send(_child ?? Start(mayBeRemote: _unanswered is not null), message);
     }
 
-    /// <summary>Whether another node should open the sum that this node has collected.</summary>
-    public bool IsWorthMoving(RoundState round) => IsLarge && MayBeRemote(round) && hub.HasAggregatorNode();
+    /// <summary>The aggregator has given a sum, and keeps nothing.</summary>
+    public void OnAnswered() => _unanswered?.Clear();
 
-    public void Lose()
+    /// <summary>Lets a new aggregator on this node do the lost one's work. Returns false if that is not possible, or
+    /// was done before.</summary>
+    public bool TryReplace()
     {
-        WasLost = true;
-        Peer = Peer.Nobody;
+        if (_unanswered is not { } lost)
+            return false;
+        _unanswered = null;
+        _child = null;
+        foreach (var message in lost)
+            Ask(message);
+        return true;
     }
 
-    private bool MayBeRemote(RoundState round) => !WasLost && (!IsLarge || CountMasks(round) >= hub.MasksWorthMoving);
-
-    private long CountMasks(RoundState round)
+    private void KeepHere()
     {
-        var survivors = round.Survivors.Length;
-        if (survivors == 0)
-            return 0;
-        var sharers = round.Session.OfType<AggregationEvent.SharesFixed>().Single().Sharers.Length;
-        return _spec!.Graph.MasksToTakeOff(survivors, sharers - survivors);
+        if (_unanswered is null)
+            return;
+        if (_child is not null)
+            effects.Stop(_child);
+        TryReplace();
     }
 
     // The name of a failed aggregator is not free until that actor has stopped.
-    private Peer.Child NameNext()
+    private Peer.Child Start(bool mayBeRemote)
     {
-        var child = new Peer.Child($"aggregator-{++_started}");
-        Peer = child;
-        return child;
+        _child = new Peer.Child($"aggregator-{++_started}");
+        effects.Add(new StartAggregator(_child, mayBeRemote));
+        return _child;
     }
 }

@@ -52,7 +52,7 @@ public static class NodeMetrics
     }
 
     /// <summary>A round was committed.</summary>
-    public static void Count(RoundRecord committed)
+    public static void Count(CommittedSum committed)
     {
         Rounds.Add(1, Label("result", "committed"));
         Traffic.Add(committed.BytesUp, Label("direction", "up"));

@@ -1,78 +1,91 @@
 using Akka.Actor;
 using FedActors.Hub.Adding;
-using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Rounds;
 
 /// <summary>
 /// Owns one attempt at one round: see <see cref="SupervisorMachine"/>. Parent: Coordinator. Children: the attempt's
-/// aggregator. Persistence id: <c>round-{job}-{round}-{attempt}</c>.
+/// aggregator. Persistence id: <see cref="SupervisorMachine.NameJournal"/>.
 /// </summary>
 public sealed class RoundSupervisor : JournalingActor
 {
     private readonly SupervisorMachine _machine;
-    private readonly HubServices _hub;
-    private RoundPhase _phase;                                                  // as last told to the metrics
-    private DateTimeOffset _phaseBegan;
+    private readonly PhaseMeter _meter;
 
-    public RoundSupervisor(RoundId id, CohortRules rules, HubServices hub)
-        : this(new SupervisorMachine(id, rules, hub.ToContext()), hub) =>
-        PersistenceId = SupervisorMachine.NameJournal(id);
+    public RoundSupervisor(Offer offer, HubServices hub) : this(new SupervisorMachine(hub.Context), hub) =>
+        PersistenceId = SupervisorMachine.NameJournal(offer);
 
     private RoundSupervisor(SupervisorMachine machine, HubServices hub)
         : base(machine, hub.Clock, new HubMachineHost(Context, hub))
     {
         _machine = machine;
-        _hub = hub;
+        _meter = new PhaseMeter(hub.Clock);
         JournalPluginId = hub.Journal;
     }
 
     public override string PersistenceId { get; } = "";
 
-    public static Props Props(RoundId id, CohortRules rules, HubServices hub) =>
-        Akka.Actor.Props.Create<RoundSupervisor>(id, rules, hub);
+    /// <summary>A direct attempt writes nothing. So it runs without a journal, and does not wait for its recovery.
+    /// </summary>
+    public static Props Props(Offer offer, HubServices hub) => offer.IsGuarded
+        ? Akka.Actor.Props.Create<RoundSupervisor>(offer, hub)
+        : Akka.Actor.Props.Create<Direct>(new SupervisorMachine(hub.Context), hub);
 
     protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
-
-    protected override void CarryOut(Effect effect)
-    {
-        switch (effect)
-        {
-            case StartAggregator { MayBeRemote: true } start when _hub.Aggregator() is { } node:
-                Host.Start(start.Child, node.AggregatorOf(_hub, start.Task));
-                break;
-            case StartAggregator start:
-                Host.Start(start.Child, SecureAggregator.Props(_hub)).Tell(start.Task);
-                break;
-            default:
-                base.CarryOut(effect);
-                break;
-        }
-    }
 
     protected override void OnCommand(object message)
     {
         base.OnCommand(message);
-        Measure(_machine.Phase);
+        _meter.Enter(_machine.Phase);
     }
 
     protected override void PostStop()
     {
-        Measure(RoundPhase.Closed);
+        _meter.Enter(RoundPhase.Closed);
         base.PostStop();
     }
 
-    private void Measure(RoundPhase phase)
+    private sealed class Direct : MachineActor
     {
-        if (phase == _phase)
-            return;
-        var now = _hub.Clock.GetUtcNow();
-        NodeMetrics.Enter(phase, _phase, now - _phaseBegan);
-        _phase = phase;
-        _phaseBegan = now;
+        private readonly SupervisorMachine _machine;
+        private readonly PhaseMeter _meter;
+
+        public Direct(SupervisorMachine machine, HubServices hub)
+            : base(machine, hub.Clock, new HubMachineHost(Context, hub))
+        {
+            _machine = machine;
+            _meter = new PhaseMeter(hub.Clock);
+        }
+
+        protected override void OnReceive(object message)
+        {
+            base.OnReceive(message);
+            _meter.Enter(_machine.Phase);
+        }
+
+        protected override void PostStop()
+        {
+            _meter.Enter(RoundPhase.Closed);
+            base.PostStop();
+        }
+    }
+
+    private sealed class PhaseMeter(TimeProvider clock)
+    {
+        private RoundPhase _phase;
+        private DateTimeOffset _began;
+
+        public void Enter(RoundPhase phase)
+        {
+            if (phase == _phase)
+                return;
+            var now = clock.GetUtcNow();
+            NodeMetrics.Enter(phase, _phase, now - _began);
+            _phase = phase;
+            _began = now;
+        }
     }
 }

@@ -1,534 +1,470 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
-using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using static FedActors.Hub.Rounds.SupervisionProtocol;
+using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hub.Rounds;
 
 /// <summary>
-/// Owns one attempt at one round: the deadline, and who is in the sum. Its journal holds the sets that the attempt has
-/// fixed. Messages: <see cref="SupervisionProtocol"/> and <see cref="RoundProtocol"/>.
+/// Owns one attempt at one round: its phases, its deadlines, and who is in the sum. It knows no state of the job, so it
+/// learns the length of the vectors from the hospitals. Only a guarded attempt has a journal. Messages:
+/// <see cref="SupervisionProtocol"/> and <see cref="RoundProtocol"/>.
 /// </summary>
-public sealed class SupervisorMachine : StateMachine
+/// <param name="hub">Its roster must not change during the attempt.</param>
+public sealed class SupervisorMachine(HubContext hub) : StateMachine
 {
-    private sealed record Look;
-
-    // How soon a round notices that a hospital is gone.
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
-
-    private const string ConnectionLost = "Its connection to the hub was lost.";
-
-    private readonly RoundId _id;
-    private readonly HubContext _hub;
-    private readonly TrainingDeadline _deadline;
-    private readonly ModelProofs _proofs;
-    private readonly AttemptAggregator _aggregator;
-    private readonly SumConfirmations _confirmations;
-    private readonly AttemptLedgers _ledgers;
+    private readonly Majority<Digest, Deal> _deals = new();
+    private readonly Majority<UploadShape, Upload> _uploads = new();
+    private readonly Dictionary<(DropReason, int Subject), int> _declines = [];
+    private readonly HashSet<HospitalId> _ready = [];
     private readonly HashSet<HospitalId> _queued = [];                          // the log has named them
-    private RoundState _state;
-    private SupervisionProtocol.OpenRound? _order;
-    private ImmutableSortedSet<HospitalId>? _ready;                             // null unless hospitals are being asked
-    private ImmutableSortedSet<HospitalId> _trained = [];
-    private SupervisionProtocol.CollectionEnded? _collected;
-    private SupervisionProtocol.SumOpened? _opened;
+    private RoundEvent.DealersFixed? _dealers;
+    private RoundEvent.SurvivorsFixed? _survivors;
+    private OpenRound _order = null!;
+    private RollCall _roll = null!;
+    private Recovery? _recovery;
+    private RoundEnded? _collected;                                             // waits for its vector, or for the disk
+    private DateTimeOffset _openedAt;
+    private bool _isConfirmed;
+    private bool _isOver;
 
-    /// <param name="hub">Its roster must not change during the attempt.</param>
-    public SupervisorMachine(RoundId id, CohortRules rules, HubContext hub)
+    public RoundPhase Phase => _roll?.Phase ?? RoundPhase.NotOpened;
+
+    private Offer Offer => _order.Offered.Offer;
+
+    private RoundId Id => Offer.Id;
+
+    private JobTerms Terms => _order.Job.Job.Terms;
+
+    private Quorum Quorum => field ??= _order.Job.ChooseQuorum(Offer.Cohort);
+
+    private Thresholds Thresholds => field ??= Quorum.ChooseThresholds(Offer.Cohort.Length);
+
+    private AttemptAggregator Aggregator => field ??= new(Effects);
+
+    // The hospitals that have answered the phase's question, or are ready to.
+    private IEnumerable<HospitalId> Answered => Phase switch
     {
-        _id = id;
-        _hub = hub;
-        _state = RoundState.Before(id, rules);
-        _deadline = new TrainingDeadline(rules.Deadline, Effects);
-        _proofs = new ModelProofs(id, hub.Identity.Roster, Effects);
-        _aggregator = new AttemptAggregator(hub, Effects);
-        _confirmations = new SumConfirmations(id.Job, hub, Effects);
-        _ledgers = new AttemptLedgers(hub.Identity.Roster);
+        RoundPhase.Training => _ready.Union(_deals.Hospitals).Union(_uploads.Hospitals).Where(IsIn),
+        RoundPhase.MaskedInput => _uploads.Hospitals,
+        _ => _recovery!.Helpers,
+    };
+
+    public static string NameJournal(Offer offer) =>
+        $"round-{offer.Id.Job}-{offer.Id.Round}-{offer.Id.Attempt}-{$"{offer.Hash}"[..8]}";
+
+    public override void Apply(object @event)
+    {
+        if (@event is RoundEvent.DealersFixed dealers && _dealers is null)
+            _dealers = dealers;
+        else if (@event is RoundEvent.SurvivorsFixed survivors && _dealers is not null && _survivors is null)
+            _survivors = survivors;
+        else
+            throw new InvalidOperationException($"The attempt cannot follow {@event.GetType().Name}.");
     }
-
-    public RoundPhase Phase => _state.Phase;
-
-    // The hospitals are asked whether they are ready. None has got the offer yet.
-    [MemberNotNullWhen(true, nameof(_ready))]
-    private bool IsAsking => _ready is not null;
-
-    private CompiledJob Job => _order!.Job;
-
-    private SumShape Shape => _state.Shape!;
-
-    private Thresholds Thresholds => Thresholds.Choose(_state.Cohort.Length, Shape.LeastHospitals);
-
-    private int SurvivorsNeeded => Thresholds.MinSurvivors;
-
-    // One more than the hospitals that may be corrupt. So at least one of them is honest.
-    private int ConvincingHospitals => Thresholds.Corrupt + 1;
-
-    public static string NameJournal(RoundId id) => $"round-{id.Job}-{id.Round}-{id.Attempt}";
-
-    public override void Apply(object @event) => _state = _state.Apply((RoundEvent)@event);
 
     protected override void React(object input, Peer sender)
     {
+        if (input is OpenRound order)
+            Open(order);
+        else if (input is Signal.WriteFailed failed)
+            Effects.Send(Peer.Parent, new RoundFailed(
+                Id, FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}", []));
+        else if (_order is not null && !_isOver)
+            Continue(input, sender);
+    }
+
+    private void Continue(object input, Peer sender)
+    {
         switch (input)
         {
-            case SupervisionProtocol.OpenRound order:
-                Open(order);
+            case IRoundAnswer answer when answer.Id == Id && HospitalSet.Holds(Offer.Invited, answer.Hospital):
+                OnAnswer(answer);
                 break;
-            case SupervisionProtocol.AbortRound asked:
-                Abort(HubFaults.JobAborted, asked.Reason);
+            case Signal.Undelivered { Hospital: var absent } when _roll.Awaited.Contains(absent):
+                _roll.DropAbsent(absent);
+                Settle();
                 break;
-            case SupervisionProtocol.CloseRound close:
-                Close(close.Committed);
+            case RollCall.Due when _roll.Awaited.Count > 0 && !_roll.TryExtend(Now):
+            case RollCall.Look when _roll.Awaited.Count > 0 && CanEndWithoutGone():
+                DropSilent();
                 break;
-            case RoundProtocol.IRoundMessage message when message.Id == _id:
-                OnHospitalMessage(message);
+            case AggregationProtocol.Added added when Aggregator.Is(sender):
+                Aggregator.OnAnswered();
+                OnAdded(added.Sum);
                 break;
-            case SupervisionProtocol.ISupervisionMessage message when message.Id == _id:
-                OnAggregatorMessage(message, sender);
+            case AggregationProtocol.SumRefused refused when Aggregator.Is(sender):
+                _recovery!.NoteRefusal(refused);
+                Settle();
                 break;
-            case TrainingDeadline.Passed when Phase == RoundPhase.Training:
-                OnDeadline();
+            case AggregationProtocol.AggregatorLost lost when Aggregator.Is(sender):
+                ReplaceAggregator(JobFaults.JobFailed, $"The aggregator at {lost.Node} is lost. {lost.Reason}");
                 break;
-            case Look when _order is not null && !Phase.IsDecided():
-                LookForGone();
+            case Signal.ChildFailed failed when Aggregator.Is(sender):
+                ReplaceAggregator(failed.Number, failed.Reason);
                 break;
-            case SumConfirmations.Due when !Phase.IsDecided():
-                OnConfirmationsDue();
-                break;
-            case BlobProtocol.Stored stored when stored.Name == _collected?.Name:
+            case BlobProtocol.Stored when _collected is not null:
                 FixSurvivors(_collected);
                 break;
-            case BlobProtocol.Found found when !Phase.IsOver():
-                BeginSession(_state.Survivors, found.Bytes);
+            case BlobProtocol.Found found:
+                BeginRecovery(_survivors!.Sum.With(Payload.Of(ByteString.Own(found.Bytes.AsMemory()))));
                 break;
             case BlobProtocol.Missing missing:
-                Abort(FileFaults.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
+                Fail(FileFaults.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
                 break;
             case BlobProtocol.Failed failed:
-                Abort(FileFaults.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
+                Fail(FileFaults.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
+                break;
+            case AbortRound asked:
+                Fail(HubFaults.JobAborted, asked.Reason);
                 break;
             case RoundStatusWanted:
+                var trained = _dealers?.Deals.Select(deal => deal.Hospital)
+                    ?? _deals.Hospitals.Union(_uploads.Hospitals);
                 Effects.Send(sender, new RoundStatus(
-                    _id, Phase, _state.OpenedAt, _deadline.At ?? _state.Deadline, _state.Cohort, [.. _trained],
-                    [.. _state.Dropped.Values]));
-                break;
-            case Signal.Undelivered { Message: RoundProtocol.RoundOffered, Hospital: var absent }:
-                Drop(SupervisionProtocol.HospitalOut.NotThere(_id, absent, _hub.Hospitals.ExplainAbsence(absent)));
-                break;
-            case Signal.Undelivered { Message: RoundProtocol.SignatureWanted wanted } undelivered:
-                _proofs.GiveUp(wanted.Claim, undelivered.Hospital);
-                break;
-            case Signal.ChildFailed failed when sender == _aggregator.Peer:
-                OnAggregatorFailed(failed);
-                break;
-            case Signal.WriteFailed failed:
-                Effects.Send(Peer.Parent, new SupervisionProtocol.RoundFailed(
-                    _id, FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}", []));
+                    Id, Phase, _openedAt, _roll.Deadline, Offer.Cohort, [.. trained.Order()], _roll.Dropped));
                 break;
         }
     }
 
-    private void OnHospitalMessage(RoundProtocol.IRoundMessage message)
-    {
-        switch (message)
-        {
-            case RoundProtocol.Ready ready when IsAsking && _state.CanDrop(ready.Hospital):
-                _ready = _ready.Add(ready.Hospital);
-                ContinueIfSettled();
-                break;
-            case RoundProtocol.Declined declined when _state.CanDrop(declined.Hospital):
-                Drop(declined.Hospital, declined.Reason, declined.Detail, declined.Number);
-                break;
-            case RoundProtocol.Queued queued when MayBeQueued(queued.Hospital):
-                if (_queued.Add(queued.Hospital))
-                    Effects.Info("Round {RoundId} waits for a program's turn at {Hospital}", _id, queued.Hospital);
-                _deadline.Postpone(Now);
-                break;
-            case RoundProtocol.UpdateReady ready when IsTraining(ready.Hospital):
-                _trained = _trained.Add(ready.Hospital);
-                ContinueIfSettled();
-                break;
-            case RoundProtocol.SumApplied applied:
-                _confirmations.Add(applied.Hospital);
-                FinishIfConfirmed();
-                break;
-            case RoundProtocol.ModelUnknown unknown when IsAboutThisRound(unknown.Claim):
-                _proofs.Prove(unknown.Claim, unknown.Hospital, ConvincingHospitals);
-                break;
-            case RoundProtocol.ModelSigned signed:
-                _proofs.Receive(signed);
-                break;
-        }
-    }
-
-    private void OnAggregatorMessage(SupervisionProtocol.ISupervisionMessage message, Peer sender)
-    {
-        switch (message)
-        {
-            case SupervisionProtocol.HospitalOut dropped:
-                Drop(dropped);
-                break;
-            case SupervisionProtocol.LedgersShown shown:
-                _ledgers.Remember(shown.Heads);
-                break;
-            case SupervisionProtocol.SessionAdvanced advanced:
-                if (TryRecord(_state.DecideSession(advanced.Fixed, Now)))
-                    Effects.Send(_aggregator.Peer, new SupervisionProtocol.SessionDurable(_id));
-                break;
-            case SupervisionProtocol.CollectionEnded ended:
-                _collected = ended;
-                var sums = BlobProtocol.OwnedBlobs.Sums(_id.Job);
-                Effects.Send(Peer.Blobs, new BlobProtocol.Put(ended.Name, ended.Accumulator) { Models = sums });
-                break;
-            case SupervisionProtocol.SharesWanted:
-                _state = _state.Reach(RoundPhase.Unmask);
-                break;
-            case SupervisionProtocol.SumOpened opened:
-                _opened = opened;
-                FinishIfConfirmed();
-                break;
-            case SupervisionProtocol.SumRefused refused:
-                Abort(refused.Number, refused.Reason);
-                break;
-            case SupervisionProtocol.AggregatorLost lost when sender == _aggregator.Peer:
-                ContinueHere($"the aggregator at {lost.Node} is lost", lost.Reason);
-                break;
-        }
-    }
-
-    private bool IsTraining(HospitalId hospital) =>
-        Phase == RoundPhase.Training && !IsAsking && HospitalSet.Holds(_state.Cohort, hospital);
-
-    private bool MayBeQueued(HospitalId hospital) =>
-        IsTraining(hospital) && Shape.MayQueue && _state.CanDrop(hospital) && !_trained.Contains(hospital);
-
-    // Hospitals ask about this round's state, or about the start that the job names.
-    private bool IsAboutThisRound(ModelClaim claim)
-    {
-        if (_order is null)
-            return false;
-        if (claim == new ModelClaim(Job.Hash, _id.Round, _order.State))
-            return true;
-        return _order.Start is { } start && claim == ModelClaim.OfStart(start);
-    }
-
-    private void Open(SupervisionProtocol.OpenRound order)
+    // After a restart, the attempt goes on from its last event. The hospitals repeat their answers.
+    private void Open(OpenRound order)
     {
         _order = order;
-        var decision = _state.DecideOpen(order.Job.Hash, order.Model, order.Cohort, order.Shape, Now);
-        if (decision is Decision<RoundEvent>.Rejected rejected)
+        _openedAt = Now;
+        _roll = new RollCall(Id.Job, Terms.PhaseDeadline, hub.Hospitals, Effects);
+        foreach (var dropout in _survivors?.Dropped ?? _dealers?.Dropped ?? order.Absent)
+            _roll.Drop(dropout);
+        if (_survivors is { Sum.Vector.Words: { IsInMemory: false, File: { } name } })
         {
-            var failed = new SupervisionProtocol.RoundFailed(_id, JobFaults.JobFailed, rejected.Reason, []);
-            Effects.Send(Peer.Parent, failed);
-            return;
+            _roll.Begin(RoundPhase.Consistency, [], Terms.PhaseDeadline, Now);
+            Effects.Send(Peer.Blobs, new BlobProtocol.Get(name));
         }
-        TryRecord(decision);
-        Effects.Repeat(new Look(), LookInterval);
-        if (!HospitalSet.IsSubset(_state.Cohort, _hub.Identity.Roster.Hospitals))
-            EndForNewMembers();
-        // The thresholds of a sum that needs all its hospitals follow from their number.
-        else if (order.Shape.LeastHospitals == order.Cohort.Length && HasOtherCohort(order))
-            Abort(HubFaults.MembersChanged, "The hub now invites other hospitals. The round begins again.");
+        else if (_survivors is not null)
+            BeginRecovery(_survivors.Sum);
+        else if (_dealers is not null)
+            SendInboxes();
         else
-            Continue();
+            MakeOffer();
     }
 
-    private bool HasOtherCohort(SupervisionProtocol.OpenRound order) =>
-        _state.Rules.Require.SequenceEqual(order.Cohort) && !_state.Cohort.SequenceEqual(order.Cohort);
-
-    // The hub restarted with another members file, but hospitals masked their updates for the old keys.
-    private void EndForNewMembers() => Abort(HubFaults.MembersChanged,
-        "The hub restarted with other members or with new keys. The round begins again.");
-
-    // Starts the next step of the current phase. The same code runs after an event and after a restart.
-    private void Continue()
+    private void MakeOffer()
     {
-        switch (Phase)
-        {
-            case RoundPhase.Training:
-                BeginTraining();
-                break;
-            case RoundPhase.AdvertiseKeys:
-                BeginSession(_trained.Except(_state.Dropped.Keys), []);
-                break;
-            case RoundPhase.ShareKeys or RoundPhase.MaskedInput:
-                var keys = _state.Session.OfType<AggregationEvent.KeysFixed>().Single();
-                BeginSession(keys.Adverts.Select(advert => advert.Hospital), []);
-                break;
-            case RoundPhase.Consistency or RoundPhase.Unmask when _collected is null:
-                Effects.Send(Peer.Blobs, new BlobProtocol.Get(_state.Accumulator!.Value));
-                break;
-            case RoundPhase.Consistency or RoundPhase.Unmask when _aggregator.IsWorthMoving(_state):
-                Effects.Stop(_aggregator.Peer);
-                BeginSession(_state.Survivors, _collected.Accumulator);
-                break;
-            case RoundPhase.Consistency or RoundPhase.Unmask:
-                Effects.Send(_aggregator.Peer, new SupervisionProtocol.OpenSum(_id));
-                break;
-            case RoundPhase.Aborted:
-                var (at, number, why, dropped) = _state.Abort!;
-                var failed = new SupervisionProtocol.RoundFailed(_id, number, why, dropped);
-                Effects.Send(Peer.Parent, failed with { At = at, Ledgers = _ledgers.ListHeads(_state) });
-                break;
-        }
-    }
-
-    private void BeginTraining()
-    {
-        _deadline.Set(_state.Deadline, Now);
-        foreach (var refusal in _order!.Refusals.Where(refusal => refusal.IsLasting))
-            _state = _state.Drop(refusal.Hospital, refusal.Reason, refusal.Detail, refusal.Number);
-        if (_order.AsksFirst)
-        {
-            _ready = [];
-            Invite(CreateOffer() with { AsksOnly = true });
-        }
-        else
-            Offer();
-        ContinueIfSettled();
-    }
-
-    private RoundProtocol.RoundOffered CreateOffer() => new(_id, Job, _state.Model, _state.Cohort)
-    {
-        Findings = _order!.Findings,
-        Ledgers = _order.Ledgers,
-        Roster = _hub.Identity.Roster.HashKeys(_state.Cohort),
-    };
-
-    private void Invite(RoundProtocol.RoundOffered offer)
-    {
-        foreach (var hospital in _state.Cohort.Where(_state.CanDrop))
-            Effects.Tell(hospital, offer.To(hospital));
-    }
-
-    private void Offer()
-    {
+        _roll.Begin(RoundPhase.Training, Offer.Invited, Terms.Cohort.Deadline, Now);
         Effects.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
-            _id, _state.Cohort.Length, $"{_deadline.At!.Value.ToUniversalTime():u}");
-        Invite(CreateOffer());
+            Id, Offer.Invited.Length, $"{_roll.Deadline.ToUniversalTime():u}");
+        foreach (var hospital in Offer.Invited)
+            Effects.Tell(hospital, _order.Offered);
     }
 
-    private void ContinueIfSettled()
+    private void OnAnswer(IRoundAnswer answer)
     {
-        if (Phase != RoundPhase.Training)
+        var hospital = answer.Hospital;
+        var isAwaited = _roll.Awaited.Contains(hospital);
+        switch (answer)
+        {
+            case Reported or SumsWanted or StartWanted:
+                Effects.Send(Peer.Parent, answer);
+                return;
+            case Queued when isAwaited && Phase == RoundPhase.Training && _order.Job.Outline.MayQueue:
+                Postpone(hospital);
+                return;
+            case Declined declined when isAwaited:
+                Drop(declined);
+                break;
+            case Ready when isAwaited && Phase == RoundPhase.Training:
+                _ready.Add(hospital);
+                break;
+            case Deal deal when isAwaited && Phase == RoundPhase.Training && Offer.IsGuarded:
+                Take(deal);
+                break;
+            case Upload upload when isAwaited
+                && Phase == (Offer.IsGuarded ? RoundPhase.MaskedInput : RoundPhase.Training):
+                Take(upload);
+                break;
+            case Consistency or UnmaskResponse when isAwaited && _recovery is not null:
+                _recovery.Take(answer, Now);
+                break;
+            default:
+                return;
+        }
+        Settle();
+    }
+
+    // A hospital whose program waits for another job gets the whole time once the program starts.
+    private void Postpone(HospitalId hospital)
+    {
+        if (_queued.Add(hospital))
+            Effects.Info("Round {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
+        if (Now - _openedAt - Terms.Cohort.Deadline < LongestQueue)
+            _roll.Restart(Terms.Cohort.Deadline, Now);
+    }
+
+    private void Take(Deal deal)
+    {
+        var isWhole = deal.Envelopes.Length == Offer.Invited.Length
+            && deal.Dealer.Escrows.Length == Offer.Invited.Length
+            && Offer.Invited.Index().All(holder => holder.Item == deal.Hospital
+                || deal.Dealer.Escrows[holder.Index].Length == SecretKey.Size
+                && deal.Envelopes[holder.Index].Length == GuardedAttempt.EnvelopeSize);
+        if (!isWhole)
+            _roll.Drop(deal.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
+        else if (_roll.Take(deal.Hospital))
+            _deals.Add(deal.View, deal.Hospital, deal);
+    }
+
+    private void Take(Upload upload)
+    {
+        var (vector, part) = (upload.Vector, upload.Contribution);
+        var isWhole = vector.IsWellFormed && (vector.Words.IsInMemory || vector.Words.Spool is not null)
+            && part.Nonce.Length == Contribution.NonceSize && upload.Iteration >= 0 && upload.Iteration <= Id.Round
+            && part.Note is null or { Scope.Length: <= SignedLedgerHead.LongestScope }
+            && (part.Note is null || part.Note.Hospital == part.Hospital);
+        if (!isWhole)
+        {
+            _roll.Drop(upload.Hospital, SumFaults.SecaggMalformed, "Its upload is not a vector.");
             return;
-        if (!IsAsking)
-        {
-            if (HaveAllAnswered(_trained))
-                EndTraining();
         }
-        else if (_state.AreEnough([.. _ready.Except(_state.Dropped.Keys)], SurvivorsNeeded))
-            OfferToReady();
-        else if (HaveAllAnswered(_ready))
-            EndUnready();
+
+        _roll.Take(upload.Hospital);
+        var shape = new UploadShape(upload.View, vector.WordBits, vector.Words.Length, upload.Iteration);
+        var group = _uploads.Add(
+            shape, upload.Hospital, upload with { Vector = vector with { Words = Payload.Empty } });
+        Aggregator.Ask(new AggregationProtocol.AddVector(Id, group, vector));
     }
 
-    private bool HaveAllAnswered(ImmutableSortedSet<HospitalId> willing) =>
-        willing.Count + _state.Dropped.Count >= _state.Cohort.Length
-        && willing.Union(_state.Dropped.Keys).Count == _state.Cohort.Length;
-
-    // Hospitals that have not answered yet get the offer too.
-    private void OfferToReady()
+    private void Drop(Declined declined)
     {
-        _ready = null;
-        foreach (var dropout in _state.Dropped.Values)
-            LogDropout(dropout);
-        _deadline.Restart(Now);
-        Offer();
-    }
-
-    // No hospital has got the offer, so none has computed or paid anything.
-    private void EndUnready()
-    {
-        TryRecord(_state.DecideUnready([.. _ready!.Except(_state.Dropped.Keys)], SurvivorsNeeded, Now));
-        Continue();
-    }
-
-    private void OnDeadline()
-    {
-        if (IsAsking)
-            EndUnready();
-        else
-            EndTraining();
-    }
-
-    // A hospital that returns before the attempt ends still counts.
-    private void LookForGone()
-    {
-        var gone = _state.NotAwaited(_hub.Hospitals.IsGone, SurvivorsNeeded);
-        if (Phase == RoundPhase.Training && !IsAsking)
-        {
-            if (gone.Length > 0 && HaveAllAnswered(_trained.Union(gone)))
-                EndTraining();
+        var dropout = _roll.Describe(declined);
+        _roll.Drop(dropout);
+        var isAboutJob = declined.Reason is DropReason.Done or DropReason.OtherDraw
+            || declined.Reason == DropReason.Rejected && declined.Subject == Id.Round - 1
+            && HospitalSet.Holds(_order.Previous, declined.Hospital);
+        if (declined.Reason is not (DropReason.Done or DropReason.OtherDraw))
+            Log(dropout);
+        if (!isAboutJob || Phase != RoundPhase.Training)
             return;
-        }
-        foreach (var hospital in gone)
-            Drop(hospital, DropReason.Silent, ConnectionLost);
+        var word = (declined.Reason, declined.Subject);
+        _declines[word] = _declines.GetValueOrDefault(word) + 1;
+        if (_declines[word] >= Thresholds.Convincing)
+            End(new Agreed(Id, declined.Reason, declined.Subject, _roll.Dropped), isOverFor: []);
     }
 
-    private void EndTraining()
+    // Skips a refusal that an earlier round has logged.
+    private void Log(Dropout dropout)
     {
-        _deadline.Cancel();
-        foreach (var hospital in _state.Cohort.Except(_trained))
-        {
-            var detail = _hub.Hospitals.IsGone(hospital)
-                ? ConnectionLost
-                : "Its update was not ready before the deadline.";
-            _state = _state.Drop(hospital, DropReason.Silent, detail);
-        }
-        TryRecord(_state.DecideTrained([.. _trained], Now));
-        _state = _state.Reach(RoundPhase.AdvertiseKeys);
-        Continue();
-    }
-
-    private void Drop(SupervisionProtocol.HospitalOut dropped) =>
-        Drop(dropped.Hospital, dropped.Reason, dropped.Detail);
-
-    private void Drop(HospitalId hospital, DropReason reason, string detail, FaultNumber? number = null)
-    {
-        detail = PeerText.Safe(detail);
-        // If too few hospitals are ready, the job's end names the refusals.
-        if (!IsAsking && _state.CanDrop(hospital))
-            LogDropout(new Dropout(hospital, Phase, reason, detail) { Number = number });
-        _state = _state.Drop(hospital, reason, detail, number);
-        Effects.Send(_aggregator.Peer, new SupervisionProtocol.GiveUp(_id, hospital));
-        ContinueIfSettled();
-    }
-
-    // Skips an absent hospital, because its connection logs that. Skips a refusal that an earlier round has logged.
-    private void LogDropout(Dropout dropout)
-    {
-        var isKnown = _order!.Refusals.Any(known =>
+        var isKnown = _order.Refusals.Any(known =>
             known.Hospital == dropout.Hospital && known.Reason == dropout.Reason && known.Number == dropout.Number);
-        if (dropout.Reason == DropReason.Silent || isKnown)
+        // If too few hospitals are ready, the job's end names the refusals.
+        if (isKnown || dropout.IsRefusal && _order.Offered.Stage == OfferStage.Asks && !_isConfirmed)
             return;
         if (dropout.IsLasting)
             Effects.Warn("Round {RoundId}: {Hospital} is out: {Reason}, {Detail} The job asks this hospital again only "
-                + "after 'job pause' and 'job resume'", _id, dropout.Hospital, dropout.Reason, dropout.Detail);
+                + "after 'job pause' and 'job resume'", Id, dropout.Hospital, dropout.Reason, dropout.Detail);
         else
             Effects.Warn("Round {RoundId}: {Hospital} is out: {Reason}, {Detail}",
-                _id, dropout.Hospital, dropout.Reason, dropout.Detail);
+                Id, dropout.Hospital, dropout.Reason, dropout.Detail);
     }
 
-    private void BeginSession(IEnumerable<HospitalId> trained, ImmutableArray<byte> accumulator)
+    private bool IsIn(HospitalId hospital) => !_roll.HasDropped(hospital);
+
+    private bool AreEnough(IEnumerable<HospitalId> hospitals) =>
+        Shortage.AreEnough([.. hospitals], Quorum, Offer.Cohort.Length);
+
+    private bool CanMakeSum(IReadOnlyCollection<HospitalId> hospitals)
     {
-        var keys = _hub.Identity.Roster.HashKeys(_state.Cohort);
-        var spec = Shape.PlanSession(Job, _id, _order!.State, _order.PreviousSum, _state.Cohort, keys);
-        var session = spec.SessionId();
-        var journal = _state.Session;
-        if (journal.Any(known => known.Session != session))
+        var needsAll = !Offer.IsGuarded && hub.HospitalsUseMasks;
+        return (!needsAll || hospitals.Count == Offer.Invited.Length) && AreEnough(hospitals);
+    }
+
+    // If the others are too few, the attempt waits for a return until its deadline, unless no return can save it.
+    private bool CanEndWithoutGone()
+    {
+        var silent = _roll.Awaited.Where(hospital => _isConfirmed || !_ready.Contains(hospital)).ToList();
+        if (!silent.TrueForAll(hub.Hospitals.IsGone))
+            return false;
+        return _recovery is not null || AreEnough(Answered) || !AreEnough(Answered.Union(_roll.Awaited));
+    }
+
+    // A hospital that is ready has answered the only question so far.
+    private void DropSilent()
+    {
+        if (Phase == RoundPhase.Training && !_isConfirmed)
         {
-            EndForNewMembers();
+            foreach (var hospital in _ready)
+                _roll.Take(hospital);
+        }
+        _roll.DropSilent();
+        Settle();
+    }
+
+    // Ends the phase if no further answer can come, or if none is needed.
+    private void Settle()
+    {
+        if (_isOver || _collected is not null && _recovery is null)
+            return;
+        if (_recovery is not null)
+            SettleRecovery(_recovery);
+        else if (Phase == RoundPhase.Training && _ready.Count > 0 && !_isConfirmed)
+            SettleReadiness();
+        else if (_roll.Awaited.Count > 0)
+            return;
+        else if (Phase == RoundPhase.Training && Offer.IsGuarded)
+            FixDealers();
+        else
+            EndUploads();
+    }
+
+    private void SettleReadiness()
+    {
+        var willing = Answered.ToList();
+        if (CanMakeSum(willing))
+            Confirm(willing);
+        else if (_roll.Awaited.All(_ready.Contains))
+            FailWith(willing);
+    }
+
+    // Hospitals that have not answered yet get the confirmed offer too.
+    private void Confirm(List<HospitalId> willing)
+    {
+        _isConfirmed = true;
+        foreach (var dropout in _roll.Dropped.Where(dropout => dropout.IsRefusal))
+            Log(dropout);
+        var done = _deals.Hospitals.Union(_uploads.Hospitals);
+        _roll.Begin(
+            RoundPhase.Training, _roll.Awaited.Union(willing).Except(done).ToList(), Terms.Cohort.Deadline, Now);
+        var confirmed = _order.Offered with { Stage = OfferStage.Confirmed };
+        foreach (var hospital in Offer.Invited.Where(_roll.Awaited.Contains))
+            Effects.Tell(hospital, confirmed);
+        Settle();
+    }
+
+    private Majority<TKey, TAnswer>.Group? ChooseGroup<TKey, TAnswer>(Majority<TKey, TAnswer> answers)
+        where TKey : notnull
+    {
+        var group = answers.FindLargest();
+        var hospitals = group?.Hospitals ?? [];
+        foreach (var other in answers.Hospitals.Except(hospitals))
+            _roll.Drop(other, SumFaults.SecaggViewMismatch, "It has another state or plan than most other hospitals.");
+        if (CanMakeSum(hospitals))
+            return group;
+        FailWith(hospitals);
+        return null;
+    }
+
+    private void FixDealers()
+    {
+        if (ChooseGroup(_deals) is not { } group)
+            return;
+        Record(new RoundEvent.DealersFixed(Now, group.Answers, _roll.Dropped));
+        SendInboxes();
+    }
+
+    private void SendInboxes()
+    {
+        var deals = _dealers!.Deals;
+        ImmutableArray<HospitalId> dealers = [.. deals.Select(deal => deal.Hospital)];
+        _roll.Begin(RoundPhase.MaskedInput, dealers, Terms.PhaseDeadline, Now);
+        foreach (var holder in dealers)
+        {
+            var position = Offer.Invited.BinarySearch(holder);
+            var envelopes = deals.Where(deal => deal.Hospital != holder).Select(deal => deal.Envelopes[position]);
+            Effects.Tell(holder, new Inbox(Id, dealers, [.. envelopes]));
+        }
+    }
+
+    private void EndUploads()
+    {
+        if (ChooseGroup(_uploads) is not { } group)
+            return;
+        var uploads = group.Answers;
+        var sum = new SealedSum(Offer, [.. uploads.Select(upload => upload.Contribution)], uploads[0].Vector);
+        var stored = uploads.Select(upload => Math.Clamp(upload.Stored, 0, Id.Round - 1));
+        _collected = new RoundEnded(sum, group.Key.Iteration, [.. stored], _roll.Dropped);
+        Aggregator.Ask(new AggregationProtocol.SumWanted(Id, group.Number));
+    }
+
+    private void OnAdded(SealedVector vector)
+    {
+        if (_survivors is { } fixedSet)
+        {
+            var unmasked = fixedSet.Sum with { Vector = vector };
+            Finish(new RoundEnded(unmasked, fixedSet.Iteration, fixedSet.Stored, fixedSet.Dropped));
             return;
         }
-        if (_state.Accumulator is { } name)
-            journal = journal.Add(new AggregationEvent.SurvivorSetFixed(session, _state.Survivors, name));
-        var task = new SupervisionProtocol.BeginSession(_id, spec, [.. trained], journal, accumulator)
-        {
-            Ledgers = _order.Ledgers,
-        };
-        _aggregator.Start(task, _state);
+
+        _collected = _collected! with { Sum = _collected.Sum with { Vector = vector } };
+        if (!Offer.IsGuarded)
+            Finish(_collected);
+        else if (vector.Words.IsLarge)
+            Effects.Send(Peer.Blobs, BlobProtocol.Put.Of(vector.Words, BlobProtocol.OwnedBlobs.RunningSums(Id.Job)));
+        else
+            FixSurvivors(_collected);
+    }
+
+    private void FixSurvivors(RoundEnded collected)
+    {
+        var sum = collected.Sum;
+        var journaled = sum.With(BlobProtocol.Strip(sum.Vector.Words));
+        _collected = null;
+        Record(new RoundEvent.SurvivorsFixed(Now, journaled, collected.Iteration, collected.Stored, collected.Dropped));
+        BeginRecovery(sum);
+    }
+
+    private void BeginRecovery(SealedSum masked)
+    {
+        _recovery = new Recovery(masked, _dealers!.Deals, Thresholds.Quorum, hub.Identity.Roster, _roll, Effects);
+        _recovery.Begin(Terms.PhaseDeadline, Now);
+    }
+
+    private void SettleRecovery(Recovery recovery)
+    {
+        if (recovery.TakeRequest() is { } request)
+            Aggregator.Ask(request);
+        else if (recovery.FindFailure() is { } fault)
+            Fail(fault.Number, Shortage.AddReasons(fault.What, _roll.Dropped));
     }
 
     // One failure may be chance. After a second failure, the attempt ends.
-    private void OnAggregatorFailed(Signal.ChildFailed failed)
+    private void ReplaceAggregator(FaultNumber number, string reason)
     {
-        if (!_aggregator.WasLost)
-            ContinueHere("its aggregator failed", failed.Reason);
+        if (Aggregator.TryReplace())
+            Effects.Warn("Round {RoundId}: its vectors are added here now: {Reason}", Id, reason);
         else
-            Abort(failed.Number, failed.Reason);
+            Fail(number, reason);
     }
 
-    // The session continues on this node from the journal, as after a restart of the hub.
-    private void ContinueHere(string what, string why)
-    {
-        if (Phase.IsOver())
-            return;
-        Effects.Warn("Round {RoundId}: {What}, the session goes on here: {Reason}", _id, what, why);
-        _aggregator.Lose();
-        _collected = null;
-        Continue();
-    }
+    private void Finish(RoundEnded ended) =>
+        End(ended, isOverFor: Offer.Invited.Where(hospital => ended.Dropped.Any(drop => drop.Hospital == hospital)));
 
-    private void FixSurvivors(SupervisionProtocol.CollectionEnded collected)
-    {
-        _deadline.Cancel();
-        if (!TryRecord(_state.DecideSurvivors(collected.Complete, collected.Name, collected.BytesReceived, Now)))
-            return;
-        Continue();
-        // The aggregator has its own copy, and the blob store has another.
-        if (Shape.Ring.Bytes > RoundProtocol.LargeBytes && _state.Accumulator is not null)
-            _collected = null;
-    }
+    private void FailWith(IReadOnlyCollection<HospitalId> present) =>
+        End(Shortage.Explain(Id, present, Quorum, Offer.Cohort.Length, _roll.Dropped), Offer.Invited);
 
-    // An absent hospital learns the next model from the hospitals that computed it. So the round waits until enough of
-    // them have the model in their journals. Otherwise, after a crash of all, nobody might know the model.
-    private void FinishIfConfirmed()
-    {
-        if (_opened is null || Phase.IsDecided())
-            return;
-        if (_confirmations.Count >= ConvincingHospitals)
-            Finish(_opened);
-        else if (!_confirmations.AreAwaited)
-            _confirmations.Await(Job.Terms.PhaseDeadline);
-    }
+    private void Fail(FaultNumber number, string reason) =>
+        End(new RoundFailed(Id, number, reason, _roll.Dropped), Offer.Invited);
 
-    // The download of a large sum may take longer than the deadline, as long as it makes progress.
-    private void OnConfirmationsDue()
+    /// <param name="isOverFor">The hospitals that may stop their work. The others go on with the next offer.</param>
+    private void End(ISupervisionMessage outcome, IEnumerable<HospitalId> isOverFor)
     {
-        if (_confirmations.HasDownloadAdvanced())
-            _confirmations.Await(Job.Terms.PhaseDeadline);
-        else
-            Abort(SumFaults.SecaggTooFew, $"The sum is open, but only {_confirmations.Count} hospitals confirmed "
-                + $"the next model. {RoundWords.RaisePhaseDeadline}");
-    }
-
-    private void Finish(SupervisionProtocol.SumOpened opened)
-    {
-        _state = _state.Reach(RoundPhase.Commit);
-        Effects.Send(Peer.Parent, new SupervisionProtocol.RoundEnded(
-            _id, opened.Residues, opened.SumHash, opened.Survivors, [.. _state.Dropped.Values], _state.OpenedAt,
-            _state.BytesUp)
+        _isOver = true;
+        // If only the database has failed, the attempt continues from the journal.
+        if (outcome is not RoundFailed failed || failed.Number != FileFaults.JournalFailed)
         {
-            Ledgers = _ledgers.ListHeads(_state),
-        });
-    }
-
-    private void Abort(FaultNumber number, string reason)
-    {
-        TryRecord(_state.DecideAbort(number, reason, Now));
-        Continue();
-    }
-
-    // The state refuses only mistakes of the hub itself. No answer of a hospital can cause them.
-    private bool TryRecord(Decision<RoundEvent> decision)
-    {
-        if (decision is Decision<RoundEvent>.Accepted accepted)
-        {
-            Record(accepted.Events);
-            return true;
+            foreach (var hospital in isOverFor)
+                Effects.Tell(hospital, new AttemptClosed(Id));
         }
-        Abort(JobFaults.JobFailed, ((Decision<RoundEvent>.Rejected)decision).Reason);
-        return false;
-    }
-
-    private void Close(Digest? committed)
-    {
-        var receipt = new RoundProtocol.RoundClosed(_id, committed);
-        foreach (var hospital in _state.Cohort)
-            Effects.Tell(hospital, receipt);
-
-        // If the survivor set was too small, no event names the stored sum.
-        if ((_state.Accumulator ?? _collected?.Name) is { } accumulator)
-            Effects.Send(Peer.Blobs,
-                new BlobProtocol.Remove(BlobProtocol.OwnedBlobs.Sums(_id.Job).Journal, accumulator));
+        Effects.Send(Peer.Parent, outcome);
         Effects.Stop(Peer.Self);
     }
+
+    /// <summary>What uploads must have in common to be added.</summary>
+    private readonly record struct UploadShape(Digest View, int WordBits, long Bytes, int Iteration);
 }

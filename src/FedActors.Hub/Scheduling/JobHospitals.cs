@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
@@ -23,7 +21,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public ImmutableArray<HospitalId>? Required { get; set; }
 
     /// <summary>Whether the job needs the same hospitals in all its sums.</summary>
-    public bool IsExact => Run.Limits.IsExact;
+    public bool IsExact => Job.Signed.Outline.IsExact;
 
     public SignedStudy Study => scheduler.State.FindStudy(Job.Signed.Study)!;
 
@@ -34,8 +32,6 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         Study.Plan.Hospitals.RemoveAll(one => !HospitalSet.Holds(View.Members, one));
 
     private ScheduledJob Job => scheduler.State.Find(name)!;
-
-    private AnalysisRun Run => scheduler.Jobs.Get(Job);
 
     private IHospitalView View => scheduler.Hub.Hospitals;
 
@@ -67,8 +63,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             return null;
         var reasons = lost.Order()
             .Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
-        var rule = consent.NeedsAll
-            ? "Every sum without noise must hold all hospitals of the study."
+        var rule = Job.Signed.NeedsAll ? "Every sum without noise must hold all hospitals of the study."
             : "The job needs them.";
         var number = consent.Refusing.Select(one => consent.Answers[one].Number)
             .FirstOrDefault(one => one?.IsRefusal() == true);
@@ -101,11 +96,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     private Invitation InviteWithout(Func<HospitalId, string?> absence)
     {
         // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
-        if (IsExact && Required is null && !Consent.NeedsAll)
-            return new Invitation.Ready([], NeedsAll: true);
+        if (IsExact && Required is null && !Job.Signed.NeedsAll)
+            return new Invitation.Ready([]);
         var candidates = new Candidates(Members, Consent, View.Suspended, absence);
-        if (IsExact)
-            return candidates.InviteAll(Run.Quorum, Required ?? []);
-        return candidates.Invite(Run.Quorum, new Lottery(Run.Job.Terms.Seed, Round: 1));
+        return candidates.Invite(Job.Signed, Job.Signed.DrawsHospitals ? 1 : 0, Required ?? []);
     }
 }

@@ -1,7 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
@@ -16,10 +13,10 @@ namespace FedActors.Hub.Scheduling;
 /// <summary>
 /// The scheduler's part of one unfinished job. It starts the job's coordinator as often as needed, and ends the job.
 /// <code>
-///   Idle ──▶ Asking ──▶ Loading ──▶ Running ──▶ ended
-///    ▲  enough    │ ledgers  │ start      │ rounds
-///    │  approvals │          │ weights    │
-///    └────────────┴──────────┴────────────┘ paused, hospitals are missing, an attempt or the database failed
+///   Idle ──▶ Asking ──▶ Running ──▶ ended
+///    ▲  enough    │ ledgers  │ rounds
+///    │  approvals │          │
+///    └────────────┴──────────┘ paused, hospitals are missing, an attempt or the database failed
 /// </code>
 /// </summary>
 /// <param name="isNew">Whether the job has never begun.</param>
@@ -28,7 +25,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>The timer's message: the job waits no longer for the hospitals' answers.</summary>
     public sealed record AnswersDue(string Job);
 
-    private enum Phase { Idle, Asking, Loading, Running }
+    private enum Phase { Idle, Asking, Running }
 
     // A hospital may go away before it answers.
     private static readonly TimeSpan LedgersDue = TimeSpan.FromSeconds(10);
@@ -44,7 +41,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private Phase _phase;
     private Peer? _coordinator;
     private Peer _submitter = Peer.Nobody;                                      // waits for its acknowledgement
-    private Fit? _fit;
     private string? _delay;                                                     // why the job waits
     private DateTimeOffset? _blockedSince;                                      // for lack of hospitals
     private DateTimeOffset _restUntil;
@@ -61,20 +57,17 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     public ScheduledJob Job => scheduler.State.Find(name)!;
 
-    private AnalysisRun Run => scheduler.Jobs.Get(Job);
-
     private JobTerms Terms => Job.Signed.Job.Terms;
 
     private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
 
-    private StartLoader Loader => field ??= new(scheduler, this);
+    private ScheduledJob? Earlier => Terms.EarlierJob is { } earlier ? scheduler.State.Find(earlier) : null;
 
     private ReactionBuilder Effects => scheduler.Effects;
 
     private DateTimeOffset Now => scheduler.Now;
 
-    /// <exception cref="FaultException">This version cannot read the job.</exception>
-    public bool HasNoise => Run.Job.HasNoise;
+    public bool HasNoise => Job.Signed.Outline.HasNoise;
 
     /// <summary>Adds the job's stage, progress and reason to wait. The journal does not hold them.</summary>
     public SchedulerProtocol.JobView Complete(SchedulerProtocol.JobView view)
@@ -110,12 +103,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             AnswerSubmitter(notice: null);
             return false;
         }
-        if (!EndUnlessFit())
-            return false;
         var isAnswered = Hospitals.HaveAnswered();
         if (!isAnswered && Now - _askedAt < NoticeDue)
             return false;
-        if (Hospitals.FindRefusal() is { } refusal)
+        // The hospitals themselves decide whether enough of them are left to release a model.
+        if (Job.WantsNewestModel)
+            return !isHubFull && Now >= _restUntil;
+        if ((FindMisfit() ?? Hospitals.FindRefusal()) is { } refusal)
         {
             Fail(refusal);
             return false;
@@ -131,7 +125,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             _blockedSince = null;
         if (Job.AwaitsWeights)
             Wait("Its start weights have not arrived yet. If no upload is running, submit the job again.");
-        else if (Loader.HasToChooseStart && scheduler.State.Find(Terms.EarlierJob!) is { Stage: JobStage.Waiting })
+        else if (Earlier is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Terms.EarlierJob}, which has not ended yet.");
         else if (obstacle is not null)
             WaitFor(obstacle);
@@ -148,7 +142,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _phase = Phase.Asking;
         Effects.Info("Job {Job} begins with {Attached} hospitals attached",
             name, Hospitals.ListAttached().Count());
-        if (HasNoise)
+        if (HasNoise && !Job.WantsNewestModel)
         {
             scheduler.AskForLedgers();
             _awaited.UnionWith(Hospitals.ListAttached());
@@ -177,11 +171,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Fails this job if it waits for the model of another job, and that job has ended unfinished.</summary>
     public void OnOtherEnded(SchedulerEvent.JobEnded other)
     {
-        if (other.Stage == JobStage.Done || Job is not { Stage: JobStage.Waiting, Start: null })
+        if (other.Stage == JobStage.Done || IsActive || Job is not { Stage: JobStage.Waiting, WantsNewestModel: false })
             return;
         if (Terms.EarlierJob == other.Job)
             Fail(new Fault(JobFaults.NoModelToStartFrom, $"Job {other.Job} has ended before it was done.",
-                "job.start-from", "Submit this job again, if it shall start from the last model of that job."));
+                "job.start-from",
+                $"To start from its newest model, run 'fedactors job export {other.Job}'. Then submit this job."));
     }
 
     public void OnLedgersRemembered(HospitalId hospital, ImmutableArray<SignedLedgerHead> news)
@@ -205,17 +200,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         ContinueIfAnswered();
     }
 
-    /// <summary>Takes an answer of the blob store. It may be meant for another job.</summary>
-    public void OnBlob(object answer)
-    {
-        if (_phase == Phase.Loading)
-            Loader.OnBlob(answer);
-    }
-
     public void OnChildStopped(Peer child)
     {
-        if (child == Loader.Reader && _phase == Phase.Loading)
-            TryAgain($"The journal of job {Terms.EarlierJob} cannot be read.");
         if (child != _coordinator)
             return;
         _coordinator = null;
@@ -227,11 +213,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         switch (report)
         {
-            case JobProtocol.JobRecords records when sender == Loader.Reader:
-                Loader.Reader = null;
-                if (_phase == Phase.Loading)
-                    Loader.LoadEarlierModel(records.Committed);
-                break;
             case JobProtocol.JobRecords records when sender == _coordinator:
                 _progress ??= JobProgress.Replay(records.Committed, Now);
                 break;
@@ -240,18 +221,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 OnProgress(report);
                 break;
         }
-    }
-
-    /// <summary>Hands the job and its loaded start weights to the coordinator.</summary>
-    public void Start(GlobalModel initial)
-    {
-        var origin = new JobProtocol.JobOrigin(Hospitals.Study, Job.Signed);
-        _phase = Phase.Running;
-        Effects.Send(Coordinator, new JobProtocol.StartJob(Run, Hospitals.Members, initial, origin, Hospitals.Consent)
-        {
-            Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
-            SubmittedAt = Job.SubmittedAt,
-        });
     }
 
     /// <summary>Begins the job again after a pause.</summary>
@@ -276,10 +245,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 _delay = null;
                 Hospitals.Required = null;
                 break;
-            // A later job may start from this model, and an operator may export it before the job is done.
-            case JobProtocol.ModelDecided decided when Job.Description.Length == 0:
-                scheduler.Record(new SchedulerEvent.ModelDescribed(Now, name, decided.Description));
-                break;
             case JobProtocol.RoundReported reported:
                 scheduler.Witness(reported.Ledgers);
                 OnCommitted(reported.Record);
@@ -300,22 +265,18 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 OnFailed(failed.Fault);
                 break;
             case JobProtocol.JobFinished finished:
-                Finish(finished);
+                Finish(finished.Result);
                 break;
         }
     }
 
-    private void OnCommitted(RoundRecord record)
+    private void OnCommitted(CommittedSum record)
     {
         _pause = scheduler.Hub.FirstPause;
         _progress = _progress?.After(record, Now);
         Effects.Add(new SchedulerMachine.CountAttempt(record));
-        // The loss comes from patients, so only 'rounds list' shows it.
         Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
             record.Id.Round, record.Included.Length, name);
-        if (record.Failed > 0)
-            Effects.Warn("{Number}: training failed at a hospital in round {Round}. Run 'rounds explain {Again} --job "
-                + "{Job}'", JobFaults.NotFinite.Code(), record.Id.Round, record.Id.Round, name);
     }
 
     private void OnAttemptFailed(JobProtocol.AttemptReported attempt)
@@ -336,6 +297,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             End(JobStage.Aborted, Job.Reason);
         else if (fault.Number == HubFaults.JobAborted)
             _phase = Phase.Idle;
+        else if (Job.WantsNewestModel && fault.Number != FileFaults.JournalFailed)
+            EndAsBefore(signers: []);
         else if (fault.Number == FileFaults.JournalFailed)
             TryAgain($"{fault.Code}: {fault.What} The job continues automatically when the database accepts writes "
                 + "again.");
@@ -343,46 +306,47 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             Fail(fault);
     }
 
-    private void Finish(JobProtocol.JobFinished finished)
+    private void Finish(ReleasedResult result)
     {
-        // A warning can quote figures that come from patients. So the log gets only its number.
-        foreach (var warning in finished.Result.Warnings)
-            Effects.Warn("{Number}: the result of job {Job} has a warning. Run 'job show'", warning.Code, name);
-        var reason = finished.Result.WeightsSha256 is { } model ? $"its model is {model}" : "its result is stored";
-        if ((finished.Evidence?.FindDispute() ?? finished.Evidence?.FindLackOfSigners()) is { } doubt)
+        var signers = result.List(agrees: true);
+        if (Job.WantsNewestModel)
+            EndAsBefore(signers);
+        else if (result.Result.HasFailed)
         {
-            Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, doubt);
-            reason = $"{doubt}";
+            var fault = new Fault(
+                SumFaults.EndedBySum, "The hospitals have ended the job because of what its sums showed.",
+                "", "Only its researchers can read the reason, with 'fedactors job show'.");
+            End(JobStage.Failed, $"{fault}", fault, signers);
         }
-        End(JobStage.Done, reason, finished: finished);
+        else if (result.List(agrees: false) is [_, ..] others)
+        {
+            var dispute = new Fault(
+                StudyFaults.ResultDisputed, $"{string.Join(", ", others)} computed another result.", "",
+                "Do not use the result. Check that all hospitals run the same version of FedActors.");
+            Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, dispute);
+            End(JobStage.Done, $"{dispute}", signers: signers);
+        }
+        else
+            End(JobStage.Done, "its result is released", signers: signers);
     }
 
-    // Ends the job if it cannot be read any more, or if the remaining hospitals can never carry it out.
-    private bool EndUnlessFit()
+    private void EndAsBefore(ImmutableArray<HospitalId> signers)
     {
-        var members = Hospitals.Members;
-        try
+        _progress ??= Job.Progress;
+        End(Job.Fault is null ? JobStage.Aborted : JobStage.Failed, Job.Reason, Job.Fault, signers);
+    }
+
+    // Why the remaining hospitals can never carry out the job; null if they can.
+    private Fault? FindMisfit()
+    {
+        if (Terms.Cohort.FindFaults(Hospitals.Members).FirstOrDefault() is not { } fault)
+            return Terms.EarlierJob is { } earlier ? JobAdmission.CheckEarlier(earlier, Earlier) : null;
+        return fault with
         {
-            if (_fit is not null && _fit.Members.SequenceEqual(members) && ReferenceEquals(_fit.Run, Run))
-                return true;
-            if (Run.FindFaults(members, name) is [var fault, ..])
-            {
-                Fail(fault with
-                {
-                    Fix = $"{fault.Fix} A hospital of the study was revoked since the job was submitted. The "
-                        + "committed rounds are kept. To continue from them, change the job file, give the job another "
-                        + $"name, and add start-from = {Terms.Name}. An exact fit needs no start-from.",
-                });
-                return false;
-            }
-            _fit = new Fit(Run, members);
-            return true;
-        }
-        catch (FaultException e)
-        {
-            Fail(e.Faults[0]);
-            return false;
-        }
+            Fix = $"{fault.Fix} A hospital of the study was revoked since the job was submitted. To continue from the "
+                + "committed rounds, export the job. Then change the job file, give the job another name, and add "
+                + $"start-from = {Terms.Name}. An exact fit needs no start-from.",
+        };
     }
 
     private void WaitFor(Invitation.Blocked obstacle)
@@ -415,12 +379,14 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.CancelTimer(new AnswersDue(name));
         if (_phase != Phase.Asking)
             return;
-        if (Hospitals.FindObstacle() is { } obstacle)
+        if (Job.WantsNewestModel)
+            Start();
+        else if (Hospitals.FindObstacle() is { } obstacle)
             Wait(obstacle.Reason);
-        else if (Run.Model is { NeedsNominalPatients: true } && Job.NominalPatients == 0)
+        else if (Job.Signed.Outline.NeedsNominalPatients && Job.NominalPatients == 0)
             FixNominalPatients();
         else
-            Load();
+            Start();
     }
 
     private void AnswerSubmitter(string? notice)
@@ -442,9 +408,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
         // A dishonest hospital must not make the total overflow.
         var total = invited.Except(silent).Sum(one => Math.Clamp(scheduler.NominalPatients[one], 0, int.MaxValue));
-        if (CheckNominalPatients(total) is { } fault)
+        if (total == 0)
         {
-            Fail(fault);
+            Fail(new Fault(JobFaults.JobNotForFederation,
+                "The job has noise, but no hospital gives a public number of patients.", $"{name}: job.patients",
+                "Each hospital needs a policy with nominal-patients. Then submit the job again."));
             return;
         }
 
@@ -457,30 +425,20 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _phase = Phase.Idle;
     }
 
-    private Fault? CheckNominalPatients(long total)
+    private void Start()
     {
-        if (total == 0)
-            return new Fault(JobFaults.JobNotForFederation,
-                "The job has noise, but no hospital gives a public number of patients.", $"{name}: job.patients",
-                "Each hospital needs a policy with nominal-patients. Then submit the job again.");
-        try
+        _phase = Phase.Running;
+        Effects.Send(Coordinator, new JobProtocol.StartJob(Job.Signed, Hospitals.Members, Hospitals.Consent)
         {
-            var completed = scheduler.Jobs.Get(Job with { NominalPatients = total });
-            return completed.FindFaults(Hospitals.Members, name).FirstOrDefault();
-        }
-        catch (FaultException e)
-        {
-            return e.Faults[0];
-        }
+            NominalPatients = Job.NominalPatients,
+            Holders = Earlier?.Signers ?? [],
+            WantsNewestModel = Job.WantsNewestModel,
+            Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
+            SubmittedAt = Job.SubmittedAt,
+        });
     }
 
-    private void Load()
-    {
-        _phase = Phase.Loading;
-        Loader.Load();
-    }
-
-    private void End(JobStage stage, string reason, Fault? fault = null, JobProtocol.JobFinished? finished = null)
+    private void End(JobStage stage, string reason, Fault? fault = null, ImmutableArray<HospitalId>? signers = null)
     {
         _phase = Phase.Idle;
         AnswerSubmitter(notice: null);
@@ -490,8 +448,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             Fault = fault,
             Progress = _progress,
-            Result = finished?.Stored,
-            Model = finished?.Result.WeightsSha256 is null ? null : finished.Model,
+            Signers = signers ?? [],
         });
     }
 
@@ -501,7 +458,4 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.Send(_coordinator ?? Peer.Nobody, new JobProtocol.Dismiss());
         _coordinator = null;
     }
-
-    /// <summary>These members can carry out this job.</summary>
-    private sealed record Fit(AnalysisRun Run, ImmutableArray<HospitalId> Members);
 }

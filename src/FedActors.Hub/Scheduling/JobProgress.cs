@@ -10,11 +10,11 @@ namespace FedActors.Hub.Scheduling;
 public sealed record JobProgress(int Committed, DateTimeOffset Since, TimeSpan PerRound)
 {
     /// <summary>The progress of a job that continues now, after these rounds.</summary>
-    public static JobProgress Replay(ImmutableArray<RoundRecord> committed, DateTimeOffset now) =>
+    public static JobProgress Replay(ImmutableArray<CommittedSum> committed, DateTimeOffset now) =>
         committed.Aggregate(new JobProgress(0, now, TimeSpan.Zero), (progress, record) => progress.After(record, now));
 
     /// <summary>Counts only rounds that improve the model, as <c>training.rounds</c> does.</summary>
-    public JobProgress After(RoundRecord record, DateTimeOffset now)
+    public JobProgress After(CommittedSum record, DateTimeOffset now)
     {
         if (record.Iteration == 0)
             return this with { Since = now };

@@ -17,7 +17,7 @@ public sealed class JobScheduler : JournalingActor
     private readonly HubServices _hub;
 
     public JobScheduler(HubServices hub)
-        : base(new SchedulerMachine(hub.ToContext()), hub.Clock, new HubMachineHost(Context, hub))
+        : base(new SchedulerMachine(hub.Context), hub.Clock, new HubMachineHost(Context, hub))
     {
         _hub = hub;
         JournalPluginId = hub.Journal;

@@ -42,6 +42,9 @@ internal sealed class JournalAudit : ReceivePersistentActor
     private void Apply(FederationEvent @event)
     {
         _state = _state.Apply(@event);
+        // The hospitals have rejected the last sum.
+        if (@event is FederationEvent.AttemptFailed && _links.Count > _state.Rounds.Count + 1)
+            _links.RemoveAt(_links.Count - 1);
         if (@event is FederationEvent.JobAccepted or FederationEvent.RoundCommitted)
             _links.Add(_state.Link);
     }

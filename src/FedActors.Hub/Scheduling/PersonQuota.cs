@@ -51,7 +51,8 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
         var unfinished = Jobs.Where(other => !other.Stage.IsOver()).ToList();
         if (unfinished.Count >= MostUnfinished)
             return Refuse($"A person can have {MostUnfinished} jobs that have not ended.", EndJobs);
-        if (unfinished.Sum(other => other.UploadBytes) + job.UploadBytes > MostWeightBytes)
+        var brought = job.Signed.Job.Terms.Weights is null ? 0 : job.Signed.Outline.ModelBytes;
+        if (unfinished.Sum(other => other.UploadBytes) + brought > MostWeightBytes)
             return Refuse($"A person's unfinished jobs can have {MostWeightBytes >> 30} GiB of weights.", EndJobs);
         return CheckCharacters(job.Signed.Job.Length);
     }

@@ -17,15 +17,6 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>A job is new, or it ended and was submitted again.</summary>
     public sealed record JobSubmitted(DateTimeOffset At, string Job, SignedJob Signed) : SchedulerEvent(At)
     {
-        /// <inheritdoc cref="ScheduledJob.GivenStart"/>
-        public Digest? GivenStart { get; init; }
-
-        /// <inheritdoc cref="ScheduledJob.UploadBytes"/>
-        public long UploadBytes { get; init; }
-
-        /// <summary>As <see cref="ScheduledJob.Inherited"/>. Only the job's first submission sets it.</summary>
-        public string Inherited { get; init; } = "";
-
         /// <summary>As <see cref="ScheduledJob.Readers"/>. Only the job's first submission sets them.</summary>
         public ImmutableArray<Digest> Readers { get; init; } = [];
     }
@@ -42,13 +33,12 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>An operator resumed the job.</summary>
     public sealed record JobResumed(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
-    /// <summary>The blob store holds the weights that the job starts from, and the job may use them.</summary>
-    /// <param name="Start">Their SHA-256.</param>
-    public sealed record StartChosen(DateTimeOffset At, string Job, Digest Start) : SchedulerEvent(At);
+    /// <summary>The blob store holds the weights that the job brings.</summary>
+    public sealed record WeightsKept(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
-    /// <summary>The job's first round of training begins, so the inputs of its model are decided.</summary>
-    /// <param name="Description">As <see cref="ScheduledJob.Description"/>.</param>
-    public sealed record ModelDescribed(DateTimeOffset At, string Job, string Description) : SchedulerEvent(At);
+    /// <summary>A researcher wants the newest model of a job that has failed or was aborted. The job waits until the
+    /// hospitals have released that model, and then ends as before.</summary>
+    public sealed record NewestModelAsked(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
     /// <summary>A job with noise gets the sum of the hospitals' public numbers of patients. The journal keeps it, so
     /// that a restart or a changed policy does not change the job.</summary>
@@ -69,11 +59,8 @@ public abstract record SchedulerEvent(DateTimeOffset At)
         /// <inheritdoc cref="ScheduledJob.Progress"/>
         public JobProgress? Progress { get; init; }
 
-        /// <summary>The name of the result in the blob store; null unless the job is done.</summary>
-        public Digest? Result { get; init; }
-
-        /// <summary>The name of the final model in the blob store; null unless the job is done and has one.</summary>
-        public Digest? Model { get; init; }
+        /// <inheritdoc cref="ScheduledJob.Signers"/>
+        public ImmutableArray<HospitalId> Signers { get; init; } = [];
     }
 
     /// <summary>Hospitals have signed newer heads of their privacy ledgers, in any job.</summary>

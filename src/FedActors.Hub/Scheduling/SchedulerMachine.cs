@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -30,13 +29,13 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     /// <summary>Counts an attempt for the node's metrics.</summary>
     /// <param name="Committed">Null if the attempt failed.</param>
-    public sealed record CountAttempt(RoundRecord? Committed) : Effect;
+    public sealed record CountAttempt(CommittedSum? Committed) : Effect;
 
     private sealed record Look;
 
     private sealed record EarlyLook;
 
-    /// <summary>The most jobs that run at the same time. Each holds its model in the hub's memory, and its patients in
+    /// <summary>The most jobs that run at the same time. Each holds a sum in the hub's memory, and its patients in
     /// each hospital's. Paused and waiting jobs do not count.</summary>
     public const int MostRunning = 32;
 
@@ -46,13 +45,10 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     private readonly OrderedDictionary<string, JobLauncher> _launchers = [];    // unfinished jobs, oldest first
     private readonly Dictionary<Peer, JobLauncher> _byChild = [];
     private readonly HashSet<HospitalId> _owingLedgers = [];
-    private readonly HashSet<Digest> _copied = [];                              // models that jobs start from
     private readonly List<Peer> _awaitingEnd = [];
     private long _children;
 
     internal HubContext Hub => hub;
-
-    internal JobCatalog Jobs => field ??= new(Reader, hub.Analyses);
 
     internal StudyRelay Relay => field ??= new(this);
 
@@ -67,7 +63,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     /// <summary>The hospitals' public numbers of patients, from their answers about ledgers.</summary>
     internal Dictionary<HospitalId, long> NominalPatients { get; } = [];
 
-    private RequestReader Reader => field ??= new(hub.Analyses);
+    private ReleaseRelay Releases => field ??= new(Effects);
 
     public static string NameJournal(string job) => $"coordinator-{job}";
 
@@ -105,9 +101,17 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case StudyProtocol.DatasetsListed listed:
                 Relay.OnDatasets(listed);
                 break;
-            case BlobProtocol.Found or BlobProtocol.Stored or BlobProtocol.Missing or BlobProtocol.Failed:
-                foreach (var launcher in _launchers.Values.ToArray())
-                    launcher.OnBlob(input);
+            case ResultProtocol.Released released:
+                Releases.Take(released.Id.Job, released.Hospital, released.Boxes);
+                break;
+            case RoundProtocol.Declined declined:
+                Releases.Take(declined.Id.Job, declined.Hospital, []);
+                break;
+            case Signal.Undelivered { Message: ResultProtocol.ReleaseWanted wanted } lost:
+                Releases.Take(wanted.Id.Job, lost.Hospital, []);
+                break;
+            case ReleaseRelay.Due due:
+                Releases.Answer(due.Asker);
                 break;
             case Signal.ChildStopped:
                 if (_byChild.Remove(sender, out var orphan))
@@ -170,9 +174,15 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case SchedulerProtocol.Ask ask:
                 AskJournal(ask.Job, ask.Question, sender);
                 break;
-            case SchedulerProtocol.ResultWanted wanted:
-                var result = State.Find(wanted.Job)!.Result.GetValueOrDefault();
-                Effects.Forward(Peer.Blobs, new BlobProtocol.Get(result), sender);
+            case SchedulerProtocol.BlobWanted wanted:
+                Effects.Forward(Peer.Blobs, new BlobProtocol.Get(wanted.Name), sender);
+                break;
+            case SchedulerProtocol.BoxesWanted wanted:
+                Releases.Ask(wanted, State.Find(wanted.Job)!.Signers, sender);
+                break;
+            case SchedulerProtocol.NewestModelWanted wanted:
+                if (TryChange(State.DecideNewestModel(wanted.Job, Now), wanted.Job, fix: "", sender))
+                    AddLauncher(wanted.Job, isNew: false);
                 break;
             case SchedulerProtocol.AuditWanted wanted:
                 Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
@@ -191,7 +201,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
         // The hub may have stopped between the end of a job and this deletion.
-        DeleteStates(State.Jobs);
+        DeleteUnneeded(State.Jobs);
         foreach (var job in State.Jobs.Where(job => job.Stage == JobStage.Waiting))
         {
             var launcher = AddLauncher(job.Name, isNew: false);
@@ -245,7 +255,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         try
         {
-            Jobs.Admit(study, hub.Identity.Roster, Now);
+            JobAdmission.Admit(study, hub.Identity.Roster, hub, Now);
         }
         catch (FaultException e)
         {
@@ -277,9 +287,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         SchedulerEvent.JobSubmitted submitted;
         try
         {
-            var roster = hub.Identity.Roster;
-            var run = Jobs.Admit(submit, roster, State, Now);
-            submitted = JobCatalog.DescribeSubmission(submit, run, roster, State, Now);
+            submitted = JobAdmission.Admit(submit, hub.Identity.Roster, State, Now);
         }
         catch (FaultException e)
         {
@@ -291,7 +299,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         {
             case Decision<SchedulerEvent>.Rejected rejected:
                 Refuse(sender, new Fault(HubFaults.JobNameTaken, rejected.Reason, submit.Where,
-                    "Give the changed job another name. The existing job and its models stay unchanged."));
+                    "Give the job another name. The existing job stays unchanged."));
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
                 Effects.Send(sender, new SchedulerProtocol.Accepted(submitted.Job, WasNew: false));
@@ -389,13 +397,12 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             Patience = hub.Hospitals.Patience,
             Studies = [.. State.Studies],
             Ledgers = State.Witness,
-            Reader = Reader,
         };
     }
 
     private SchedulerProtocol.JobView Describe(ScheduledJob job)
     {
-        var view = new SchedulerProtocol.JobView(job, job.Stage, () => Jobs.Find(job)) { Progress = job.Progress };
+        var view = new SchedulerProtocol.JobView(job, job.Stage) { Progress = job.Progress };
         return _launchers.GetValueOrDefault(job.Name)?.Complete(view) ?? view;
     }
 
@@ -433,22 +440,13 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         return child;
     }
 
-    /// <summary>Asks an ended job for its rounds. The launcher gets the answer.</summary>
-    internal Peer.Child ReadRoundsFor(JobLauncher launcher, string ended)
-    {
-        var reader = AskJournal(ended, new JobProtocol.RecordsWanted(), Peer.Self);
-        _byChild[reader] = launcher;
-        return reader;
-    }
-
     // The coordinator lives only for this question.
-    private Peer.Child AskJournal(string job, IWireMessage question, Peer asker)
+    private void AskJournal(string job, IWireMessage question, Peer asker)
     {
         var reader = NameChild("reader");
         Effects.Add(new StartCoordinator(reader, job));
         Effects.Forward(reader, question, asker);
         Effects.Send(reader, new JobProtocol.Dismiss());
-        return reader;
     }
 
     private Peer.Child NameChild(string kind) => new($"{kind}-{++_children}");
@@ -459,10 +457,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         _launchers.Remove(ended.Job, out var launcher);
         foreach (var child in _byChild.Where(pair => pair.Value == launcher).ToArray())
             _byChild.Remove(child.Key);
-        hub.Models.Forget(ended.Job);
-        _copied.Remove(State.Find(ended.Job)!.Start.GetValueOrDefault());
-        PruneStarts();
-        DeleteStates([State.Find(ended.Job)!]);
+        DeleteUnneeded([State.Find(ended.Job)!]);
         LogEnd(ended);
         Effects.Send(Follower, ended);
         foreach (var follower in _launchers.Values.ToArray())
@@ -494,13 +489,6 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         _awaitingEnd.Clear();
     }
 
-    /// <summary>Stores a copy of the earlier model that a job starts from. The scheduler gets the answer.</summary>
-    internal void KeepCopy(Digest name, ImmutableArray<byte> weights)
-    {
-        _copied.Add(name);
-        Effects.Forward(Peer.Blobs, new BlobProtocol.Put(name, weights) { Models = ListNeededStarts() }, Peer.Self);
-    }
-
     private void KeepUpload(SchedulerProtocol.KeepStart keep, Peer sender)
     {
         var job = State.Find(keep.Job)!;
@@ -509,7 +497,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             Refuse(sender, unwanted);
             return;
         }
-        var put = new BlobProtocol.PutFile(job.GivenStart!.Value, keep.Weights, ListNeededStarts());
+        var put = new BlobProtocol.PutFile(job.Signed.Job.Terms.Weights!.Value, keep.Weights, ListNeededStarts());
         Effects.Forward(Peer.Blobs, put, sender);
     }
 
@@ -520,28 +508,26 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             Refuse(sender, unwanted);
             return;
         }
-        Record(new SchedulerEvent.StartChosen(Now, job.Name, job.GivenStart!.Value));
+        Record(new SchedulerEvent.WeightsKept(Now, job.Name));
         Effects.Send(sender, new SchedulerProtocol.Accepted(job.Name, WasNew: true));
     }
 
-    // A job that has failed or was aborted can be submitted again. It then reads its copy of an earlier model again.
-    // Uploaded weights stay only until their job ends.
     private BlobProtocol.OwnedBlobs ListNeededStarts()
     {
-        var chosen = State.Jobs.Where(job => job.Stage != JobStage.Done).Select(job => job.Start);
-        var awaited = State.Jobs.Where(job => job.AwaitsWeights).Select(job => job.GivenStart);
-        return new BlobProtocol.OwnedBlobs("starts", [.. chosen.Concat(awaited).OfType<Digest>(), .. _copied]);
+        var jobs = State.Jobs.Where(job => job.AwaitsWeights || job.HasWeights && MayContinue(job));
+        return new BlobProtocol.OwnedBlobs("starts", [.. jobs.Select(job => job.Signed.Job.Terms.Weights!.Value)]);
     }
 
-    // A job that has failed or was aborted keeps its last state, because it continues from there if it is submitted
-    // again. The coordinator cannot delete the state itself: it needs it until this journal says that the job is done.
-    private void DeleteStates(IEnumerable<ScheduledJob> jobs)
+    // A job that has failed or was aborted can be submitted again, or can release its newest model.
+    private bool MayContinue(ScheduledJob job) =>
+        job.Stage != JobStage.Done && !State.FindStudy(job.Signed.Study)!.Plan.HasEnded(Now);
+
+    private void DeleteUnneeded(IEnumerable<ScheduledJob> jobs)
     {
-        var done = jobs.Where(job => job.Stage == JobStage.Done)
-            .Select(job => BlobProtocol.OwnedBlobs.Findings(NameJournal(job.Name))).ToList();
-        if (done.Count > 0)
-            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. done]));
+        var closed = jobs.Where(job => job.Stage.IsOver() && !MayContinue(job)).ToList();
+        var sums = closed.Select(job => BlobProtocol.OwnedBlobs.Sums(NameJournal(job.Name)));
+        var running = closed.Select(job => BlobProtocol.OwnedBlobs.RunningSums(job.Name));
+        if (!State.Jobs.IsEmpty)
+            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. sums, .. running, ListNeededStarts()]));
     }
-
-    private void PruneStarts() => Effects.Send(Peer.Blobs, new BlobProtocol.Prune([ListNeededStarts()]));
 }

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -109,21 +109,14 @@ public static class SchedulerProtocol
         /// <summary>In the order of their proposal.</summary>
         public ImmutableArray<SignedStudy> Studies { get; init; } = [];
 
-        /// <summary>The reader that the scheduler uses for new studies and jobs.</summary>
-        public RequestReader? Reader { get; init; }
-
         /// <summary>The newest heads that the hub has seen of the hospitals' privacy ledgers.</summary>
         public LedgerWitness Ledgers { get; init; } = LedgerWitness.Empty;
     }
 
     /// <param name="Job">The job. If it waits for hospitals or for the database, its reason says so. While it trains,
     /// its reason names the hospitals that have not approved it.</param>
-    /// <param name="ReadRun">Returns the <see cref="Run"/>. Safe to call from any thread.</param>
-    public sealed record JobView(ScheduledJob Job, JobStage Stage, Func<AnalysisRun?> ReadRun)
+    public sealed record JobView(ScheduledJob Job, JobStage Stage)
     {
-        /// <summary>Null if this version cannot read the job.</summary>
-        public AnalysisRun? Run => ReadRun();
-
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
     }
@@ -134,8 +127,21 @@ public static class SchedulerProtocol
     /// </summary>
     public sealed record Ask(string Job, IWireMessage Question) : IJobCommand;
 
-    /// <summary>Operator → scheduler. Asks for the result of a job that is done. The blob store answers.</summary>
-    public sealed record ResultWanted(string Job) : IJobCommand;
+    /// <summary>Researcher → scheduler. Asks for a large payload of a job's result. The blob store answers.</summary>
+    public sealed record BlobWanted(Digest Name);
+
+    /// <summary>Researcher → scheduler. Lets the hospitals release the newest model of a job that has ended without a
+    /// result. Answered like <see cref="Submit"/>, before they have done so.</summary>
+    public sealed record NewestModelWanted(string Job) : IJobCommand;
+
+    /// <summary>Researcher → scheduler. Asks the hospitals to encrypt the key of a released result to her new key.
+    /// Answered by <see cref="Boxes"/>.</summary>
+    /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
+    /// <param name="Reader">As <see cref="ReaderBox.Reader"/>.</param>
+    public sealed record BoxesWanted(string Job, Digest Result, Digest Reader) : IJobCommand;
+
+    /// <summary>Scheduler → researcher. One box from each hospital that has sent one.</summary>
+    public sealed record Boxes(ImmutableArray<ReaderBox> All);
 
     /// <summary>
     /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -21,38 +20,27 @@ public sealed record ScheduledJob(
     string Name, SignedJob Signed, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
     bool IsPaused = false)
 {
-    /// <summary>The model that the job starts from; null if it is not chosen yet, or if the job's seed gives
-    /// it.</summary>
-    public Digest? Start { get; init; }
-
-    /// <inheritdoc cref="JobStart.Inherited"/>
-    public string Inherited { get; init; } = "";
+    /// <summary>Whether the blob store holds the weights that the job brings.</summary>
+    public bool HasWeights { get; init; }
 
     /// <inheritdoc cref="JobStart.NominalPatients"/>
     public long NominalPatients { get; init; }
 
-    /// <summary>What the job's weights mean, as JSON that only its analysis reads. Empty until the training begins,
-    /// unless the job has inherited it.</summary>
-    public string Description { get; init; } = "";
+    /// <summary>The hospitals that have signed the job's released result; empty if it has none.</summary>
+    public ImmutableArray<HospitalId> Signers { get; init; } = [];
 
-    /// <inheritdoc cref="SchedulerEvent.JobEnded.Result"/>
-    public Digest? Result { get; init; }
-
-    /// <summary>The start weights that the job brings; null if it brings none.</summary>
-    public Digest? GivenStart { get; init; }
+    /// <summary>Whether the job has ended, and waits only for the release of its newest model.</summary>
+    public bool WantsNewestModel { get; init; }
 
     /// <summary>The size of the start weights that the author uploads; 0 if she uploads none.</summary>
-    public long UploadBytes { get; init; }
+    public long UploadBytes => Signed.Job.Terms.Weights is null ? 0 : Signed.Outline.ModelBytes;
 
     /// <summary>Whether the job waits until its author has uploaded the start weights.</summary>
-    public bool AwaitsWeights => UploadBytes > 0 && Start is null && !Stage.IsOver();
+    public bool AwaitsWeights => UploadBytes > 0 && !HasWeights && !Stage.IsOver();
 
     /// <summary>The keys that may read the job: those of the study's people at its first submission, and new keys that
     /// the officers have approved since.</summary>
     public ImmutableArray<Digest> Readers { get; init; } = [];
-
-    /// <inheritdoc cref="SchedulerEvent.JobEnded.Model"/>
-    public Digest? Model { get; init; }
 
     /// <summary>How often the job was submitted again.</summary>
     public int Repeats { get; init; }
@@ -73,13 +61,6 @@ public sealed record ScheduledJob(
         $"Job '{Name}' is older than your key, and not all data officers have approved your key.", "",
         "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "
             + "another person of the study for the result.");
-
-    /// <summary>The signed job with all that the hub has added so far.</summary>
-    public CompiledJob Complete()
-    {
-        var earlierWeights = Signed.Job.Terms.StartFrom is null ? null : Start;
-        return Signed.Job with { Start = new JobStart(earlierWeights, Inherited, NominalPatients) };
-    }
 }
 
 /// <summary>The jobs of a hub, in the order in which their files were first submitted.</summary>
@@ -136,15 +117,15 @@ public sealed record SchedulerState
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
         if (known.Stage is not (JobStage.Failed or JobStage.Aborted))
             return Decision<SchedulerEvent>.Accept();
+        if (!known.Signers.IsEmpty && !known.Signed.Outline.HasNoise && known.Fault?.Number != SumFaults.EndedBySum)
+            return Decision<SchedulerEvent>.Reject(
+                $"The hospitals have released a model of job '{job}'. Without noise, only a new job with start-from "
+                + "can go on from it.");
         // The hospitals know the job under its first author.
         return known.Signed.Author == signed.Author
             ? Decision<SchedulerEvent>.Accept(submitted)
             : Decision<SchedulerEvent>.Reject($"Only {known.Signed.Author} can submit the job '{job}' again.");
     }
-
-    /// <summary>Whether a job that this key may read has ended with this model.</summary>
-    public bool MayReadModel(Digest key, Digest model) =>
-        Jobs.Exists(job => job.Model == model && job.Readers.Contains(key));
 
     /// <summary>Lets a person's key read the study's earlier jobs, if each officer who has ever approved the study has
     /// approved this key. So a hospital that is silent, or that has left, keeps the earlier results closed.</summary>
@@ -165,6 +146,15 @@ public sealed record SchedulerState
             answer is { Readers.IsEmpty: true, Number: { } number }
             && number.IsAnyOf(JobFaults.ApprovalPending, StudyFaults.ApprovalRefused);
     }
+
+    /// <summary>Lets a job that has ended without a result ask for its newest model. Otherwise this agrees and writes
+    /// nothing.</summary>
+    public Decision<SchedulerEvent> DecideNewestModel(string job, DateTimeOffset now) => Find(job) switch
+    {
+        { Stage: JobStage.Failed or JobStage.Aborted, Signers.IsEmpty: true } =>
+            Decision<SchedulerEvent>.Accept(new SchedulerEvent.NewestModelAsked(now, job)),
+        _ => Decision<SchedulerEvent>.Accept(),
+    };
 
     /// <summary>Ends a job. If the job is already ending, this agrees and writes nothing.</summary>
     public Decision<SchedulerEvent> DecideAbort(string job, string reason, DateTimeOffset now) => Find(job) switch
@@ -237,18 +227,11 @@ public sealed record SchedulerState
                 IsPaused = false,
                 Fault = null,
                 Progress = null,
-                UploadBytes = e.UploadBytes,
+                Signers = [],
                 Repeats = known.Repeats + 1,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
-            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false)
-            {
-                GivenStart = e.GivenStart,
-                UploadBytes = e.UploadBytes,
-                Readers = e.Readers,
-                Inherited = e.Inherited,
-                Description = e.Inherited,
-            }),
+            Add(new ScheduledJob(e.Job, e.Signed, e.At, JobStage.Waiting, "", false) { Readers = e.Readers }),
         SchedulerEvent.ReaderApproved e => this with { Jobs = Jobs.ConvertAll(job => AddReader(job, e)) },
         SchedulerEvent.StudyProposed e => this with { Proposals = Proposals.Add(e) },
         SchedulerEvent.AbortAsked e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
@@ -257,12 +240,12 @@ public sealed record SchedulerState
             Change(known with { Reason = e.Reason, IsPaused = true }),
         SchedulerEvent.JobResumed e when Find(e.Job) is { Stage: JobStage.Waiting, IsPaused: true } known =>
             Change(known with { Reason = "", IsPaused = false }),
-        SchedulerEvent.ModelDescribed e when Find(e.Job) is { } known =>
-            Change(known with { Description = e.Description }),
+        SchedulerEvent.NewestModelAsked e when Find(e.Job) is { Stage: JobStage.Failed or JobStage.Aborted } known =>
+            Change(known with { Stage = JobStage.Waiting, WantsNewestModel = true }),
         SchedulerEvent.PatientsAdded e when Find(e.Job) is { } known =>
             Change(known with { NominalPatients = e.NominalPatients }),
-        SchedulerEvent.StartChosen e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
-            Change(known with { Start = e.Start }),
+        SchedulerEvent.WeightsKept e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
+            Change(known with { HasWeights = true }),
         SchedulerEvent.HospitalSuspended e => this with { Suspended = Suspended.SetItem(e.Hospital, e.Reason) },
         SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
         SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } known
@@ -305,10 +288,10 @@ public sealed record SchedulerState
             Reason = end.Reason,
             Fault = end.Fault,
             Progress = end.Progress,
-            Result = end.Result,
-            Model = end.Model,
-            // The hub deletes uploaded weights now. The next submission brings them again.
-            Start = job.GivenStart is null ? job.Start : null,
+            Signers = end.Signers,
+            WantsNewestModel = false,
+            // Hospitals that replay the job's sums need its weights. Otherwise the next submission brings them again.
+            HasWeights = job.HasWeights && end.Progress?.Committed > 0 && end.Stage != JobStage.Done,
             IsToEnd = false,
             IsPaused = false,
         };

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Studies;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;

@@ -11,7 +11,7 @@ namespace FedActors.Node.Backups;
 
 /// <summary>
 /// Takes a backup of a hub or a hospital. The node may be running. A backup holds only what is listed here. So it holds
-/// no snapshot, no marks of patients, no list of opt-outs, and no folder of a training program.
+/// no snapshot, no job key, no marks of patients, no list of opt-outs, and no folder of a training program.
 /// </summary>
 public static class NodeBackup
 {
@@ -75,6 +75,7 @@ public static class NodeBackup
     {
         foreach (var part in PlainParts)
             BackupFolder.Copy(Path.Combine(node.Data, part), Path.Combine(folder.Data, part));
+        CopyJobs(node, folder);
         new StudyBookFile(node.Data).CopyTo(new StudyBookFile(folder.Data));
         new ReleaseFile(node.Data, clock).CopyTo(new ReleaseFile(folder.Data, clock));
         if (node.Hospital!.Privacy?.Ledger is not { } ledger)
@@ -84,6 +85,17 @@ public static class NodeBackup
         // The node may be writing a record, which then looks damaged for a moment.
         if (CopyLedger(ledger, folder.Ledger) is not null && CopyLedger(ledger, folder.Ledger) is { } damage)
             throw new FaultException(damage);
+    }
+
+    private static void CopyJobs(NodePlan node, BackupFolder folder)
+    {
+        var jobs = new JobFolder(Path.Combine(node.Data, JobFolder.Name));
+        var copy = new JobFolder(Path.Combine(folder.Data, JobFolder.Name));
+        foreach (var job in jobs.ListJobs())
+        {
+            foreach (var file in JobFolder.BackedUp)
+                BackupFolder.Copy(jobs.NameFile(job, file), copy.NameFile(job, file));
+        }
     }
 
     private static Fault? CopyLedger(string ledger, string copy)

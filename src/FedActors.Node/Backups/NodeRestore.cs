@@ -26,7 +26,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     // Everything in a data folder that belongs to one history.
     private static readonly string[] State =
     [
-        "studies", "releases.jsonl", "releases.head", "results", "spool", "holdout-key", "patients.json",
+        "studies", "releases.jsonl", "releases.head", "results", JobFolder.Name, "holdout-key", "patients.json",
         Database, $"{Database}-wal", $"{Database}-shm",
     ];
 

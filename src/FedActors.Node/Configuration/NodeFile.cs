@@ -73,6 +73,7 @@ public static class NodeFile
             (int)reader.Integer("petabridge-port", 1, 65_535))
         {
             StuckAfter = reader.Duration("stuck-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
+            KeptSumBytes = reader.Integer("kept-sums", 0, 1 << 24) << 20,
         };
         reader.Done();
         return hub;

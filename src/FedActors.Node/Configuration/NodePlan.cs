@@ -1,5 +1,6 @@
 using FedActors.Analyses;
 using FedActors.Hospital.Setup;
+using FedActors.Hub.Adding;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
@@ -13,7 +14,7 @@ public enum NodeRole { Hub = 1, Hospital = 2 }
 
 /// <summary>The checked content of a node file. All paths are absolute.</summary>
 /// <param name="File">The path that faults name.</param>
-/// <param name="Data">The folder of the journal, the models and the spool.</param>
+/// <param name="Data">The folder of the journal and the other records.</param>
 /// <param name="Identity">The folder of the private key and the members file.</param>
 /// <param name="Storage">The database for the journal and the models.</param>
 /// <param name="Hub">Null for a hospital.</param>
@@ -67,6 +68,9 @@ public sealed record HubPlan(
 {
     /// <summary>How long a job may go without a committed round before the webhook hears of it.</summary>
     public TimeSpan StuckAfter { get; init; } = TimeSpan.FromMinutes(30);
+
+    /// <inheritdoc cref="HubContext.KeptSumBytes"/>
+    public long KeptSumBytes { get; init; } = HubContext.UsualKeptSumBytes;
 
     // On Linux, only root may listen on ports below this one.
     private const int FirstFreePort = 1024;

@@ -19,7 +19,7 @@ namespace FedActors.Node.Management;
 /// The operator commands as minimal APIs at <c>/fed/GROUP/NAME</c>. GET reads, and takes its request from the query.
 /// POST changes, and takes its request from a JSON body. An answer is JSON, or a stream of server-sent events.
 /// Weights never travel as JSON: <c>PUT /weights/JOB</c> takes the start weights of a submitted job, and
-/// <c>GET /models/JOB</c> gives an <see cref="ExportedModel"/>.
+/// <c>GET /models/JOB</c> gives a result's encrypted weights.
 /// </summary>
 internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
 {
@@ -104,11 +104,9 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         var action = new HubAction("model download", $"job={job}", [Role.Researcher], IsJournaled: true);
         var model = await CommandGuard.RunAsync(
             asked, action, () => JobResults.ExportModelAsync(asked, job, cancel));
-        var header = model.WriteHeader();
-        var numbers = model.Weights.AsMemory();
+        var numbers = model.AsMemory();
         response.ContentType = "application/octet-stream";
-        response.ContentLength = (long)header.Length + numbers.Length;
-        await response.Body.WriteAsync(header, cancel);
+        response.ContentLength = numbers.Length;
         // The web server copies all bytes of one write.
         for (var at = 0; at < numbers.Length; at += PieceBytes)
             await response.Body.WriteAsync(numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancel);

@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Data;
 using FedActors.Data.Faults;

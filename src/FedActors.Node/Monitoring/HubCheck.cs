@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net.NetworkInformation;
 using Akka.Actor;
-using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Roles;

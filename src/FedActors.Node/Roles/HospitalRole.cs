@@ -4,7 +4,6 @@ using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
 using FedActors.Core.Privacy;
-using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Queries;
@@ -19,7 +18,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
@@ -114,9 +112,7 @@ internal sealed class HospitalRole : IRole
             _policy = new PolicyWatch(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
         if (Book.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             _log.Error("{Fault}", unreconciled);
-        var models = new ModelCaches();
-        var agent = StartAgent(system, models);
-        var connection = Connect(system, agent, models);
+        var connection = Connect(system, StartAgent(system));
         system.ActorOf(MembersWatch.Props(_identity, connection), "members");
         return Task.CompletedTask;
     }
@@ -129,12 +125,10 @@ internal sealed class HospitalRole : IRole
         Privacy?.Ledger?.Dispose();
     }
 
-    private IActorRef StartAgent(ActorSystem system, ModelCaches models)
+    private IActorRef StartAgent(ActorSystem system)
     {
-        var masking = new MaskingPolicy(WithoutNoise: _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise);
-        var spool = new FileSpool(Path.Combine(_plan.Data, "spool"), isFlushed: true);
-        var security = new SiteSecurity(
-            _identity.SiteKey, _identity.Roster, masking, SecureRandomSource.Instance, spool)
+        var withoutNoise = _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise;
+        var security = new SiteSecurity(_identity.SiteKey, _identity.Roster, SecureRandomSource.Instance, withoutNoise)
         {
             Newest = () => _identity.Roster,
         };
@@ -148,6 +142,7 @@ internal sealed class HospitalRole : IRole
             },
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
+            Store = new JobFolder(Path.Combine(_plan.Data, JobFolder.Name)),
             Updates = _hospital.Limits,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
             Releases = OpenReleases(),
@@ -155,12 +150,12 @@ internal sealed class HospitalRole : IRole
         };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
-            HospitalAgent.Props(site, models), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
+            HospitalAgent.Props(site), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
             maxNrOfRetries: -1);
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
     }
 
-    private IActorRef Connect(ActorSystem system, IActorRef agent, ModelCaches models)
+    private IActorRef Connect(ActorSystem system, IActorRef agent)
     {
         var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
         _hub = new HubClient(_identity, addresses, _hospital.Proxy, _clock);
@@ -175,8 +170,8 @@ internal sealed class HospitalRole : IRole
             FetchMembers = stop => FetchMembersAsync(addresses, stop),
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
-        var downloads = Path.Combine(_plan.Data, "models");
-        return system.ActorOf(HubConnection.Props(settings, agent, models, downloads), "connection");
+        var downloads = Path.Combine(_plan.Data, "downloads");
+        return system.ActorOf(HubConnection.Props(settings, agent, downloads), "connection");
     }
 
     private void KeepResult(string job, ImmutableArray<byte> result)

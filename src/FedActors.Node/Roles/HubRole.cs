@@ -4,7 +4,6 @@ using Akka.Cluster;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Hosting;
 using Akka.Persistence;
-using FedActors.Core.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
@@ -21,7 +20,7 @@ using Microsoft.Extensions.Logging;
 
 namespace FedActors.Node.Roles;
 
-/// <summary>A node of the hub. It coordinates jobs, opens sums, or does both.</summary>
+/// <summary>A node of the hub. It coordinates jobs, adds sealed vectors, or does both.</summary>
 internal sealed class HubRole : IRole
 {
     private readonly NodePlan _plan;
@@ -88,7 +87,7 @@ internal sealed class HubRole : IRole
         }
         IActorRef gateway = ActorRefs.Nobody;
         IActorRef leader = ActorRefs.Nobody;
-        var files = new HospitalFiles();
+        var files = new HospitalFiles(_plan.Data);
         if (Address is not null)
         {
             // The journal takes a second to start. Start it now, in parallel with the rest.
@@ -176,11 +175,10 @@ internal sealed class HubRole : IRole
 
     private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
     {
-        var settings = new HubLeader.Settings(
-            Database!, gateway, identity, _hub.Patience, _clock, _plan.Analyses.Create)
+        var settings = new HubLeader.Settings(Database!, gateway, identity, _hub.Patience, _clock)
         {
             Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
-            Folder = _plan.Data,
+            KeptSumBytes = _hub.KeptSumBytes,
         };
         return system.ActorOf(HubLeader.Props(settings), "hub");
     }

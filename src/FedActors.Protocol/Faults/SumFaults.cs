@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Faults;
 
-/// <summary>Why a secure sum refused a message or stopped. The numbers follow from <c>AbortCode</c>.</summary>
+/// <summary>Why a secure sum refused a message or stopped.</summary>
 public static class SumFaults
 {
     /// <summary>Too few hospitals were left in a secure round: fewer than the job's minimum, or fewer than the
@@ -9,61 +9,40 @@ public static class SumFaults
     /// keys.</remedy>
     public static readonly FaultNumber SecaggTooFew = new(5001, ExitCode.Failed);
 
-    /// <summary>A message was not signed by its stated sender. The message was ignored. The round's record contains
-    /// this error only if no correctly signed message arrived in time.</summary>
-    /// <remedy>Check that the roster contains the sender's current key. If it does, something between the two parties
-    /// is changing messages. Find the cause before you continue.</remedy>
+    /// <summary>The keys that the hub has relayed for a hospital do not have that hospital's signature.</summary>
+    /// <remedy>Check that all nodes have the newest members file. If they do, something between the hospitals is
+    /// changing messages. Find the cause before you continue.</remedy>
     public static readonly FaultNumber SecaggBadSignature = new(5003, ExitCode.Failed);
 
-    /// <summary>Two hospitals sent the same key or commitment. One of them copied the other.</summary>
-    /// <remedy>Create new keys at both hospitals. Exclude both from rounds until you know which one copied the
-    /// key.</remedy>
-    public static readonly FaultNumber SecaggDuplicateKey = new(5004, ExitCode.Failed);
+    /// <summary>The hub sent a hospital the members of a new epoch, but without the key that this hospital had just
+    /// sent. The hospital refused the epoch.</summary>
+    /// <remedy>Nothing, if the hospital has just restarted. Otherwise treat this as an attack or a serious fault at
+    /// the hub.</remedy>
+    public static readonly FaultNumber SecaggOwnKeyAltered = new(5005, ExitCode.Failed);
 
-    /// <summary>The coordinator sent back a hospital's own keys, but they differ from the keys that the hospital had
-    /// sent. The hospital left the round.</summary>
-    /// <remedy>Treat this as an attack or a serious fault at the hub: a party that replaces keys can read updates.
-    /// Hospitals should not take part until the cause is known.</remedy>
-    public static readonly FaultNumber SecaggOwnAdvertAltered = new(5005, ExitCode.Failed);
-
-    /// <summary>Two parties disagree about which hospitals are in the round. Masks for different groups do not cancel
-    /// and could reveal an update.</summary>
-    /// <remedy>Nothing; the round starts again. If the error returns with the same party, check that all parties run
+    /// <summary>The parties disagree about the hospitals of an attempt, or about the job's state. Their masks do not
+    /// cancel, so the hub leaves out the hospitals that differ from most others.</summary>
+    /// <remedy>Nothing; the round starts again. If the error returns with the same hospital, check that all nodes run
     /// the same version.</remedy>
     public static readonly FaultNumber SecaggViewMismatch = new(5006, ExitCode.Failed);
 
-    /// <summary>The round offers less protection than a hospital's policy or the protocol requires. The threshold is
-    /// too low, or there are too few neighbours or hospitals.</summary>
-    /// <remedy>Invite more hospitals, or raise the threshold in the job. A hospital's policy can be changed only at
-    /// that hospital.</remedy>
+    /// <summary>The hub offered a round with less protection than the job demands. It invited too few hospitals, or
+    /// chose the wrong kind of attempt, or changed the hospitals after a sum of that round.</summary>
+    /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
+    /// dishonest.</remedy>
     public static readonly FaultNumber SecaggWeakParameters = new(5007, ExitCode.Failed);
 
-    /// <summary>The round uses a different model from the one at the hospital.</summary>
-    /// <remedy>Nothing; the hospital downloads the model again. If the error returns, compare the SHA-256 of the model
-    /// at the hub and at the hospital.</remedy>
-    public static readonly FaultNumber SecaggModelMismatch = new(5008, ExitCode.Failed);
+    /// <summary>A hospital does not accept the weights that a job starts from. They are neither in its policy nor the
+    /// result of a job that it has signed. Or the job starts from an earlier job, and no hospital has sent that job's
+    /// result with enough signatures.</summary>
+    /// <remedy>For a program, name the file of its start weights as <c>node.hospital.trainers.NAME.start</c>. For other
+    /// weights, add their hash to the policy's <c>allowed-starts</c>. For an earlier job, start the nodes of its
+    /// hospitals. If that job is not done, export it first.</remedy>
+    public static readonly FaultNumber SecaggStartUnknown = new(5009, ExitCode.Failed);
 
-    /// <summary>A hospital was asked to train on a model that it does not know. All hospitals must train on the same
-    /// model, because a hub could find out one hospital's update by sending different models. There are four cases: -
-    /// The hospital computed another model from the last sum. - The hospital was absent, and too few of the hospitals
-    /// that computed the model are connected to confirm it. - The job does not start from the weights that its plan
-    /// names. - The hospital does not know the start weights of a program.</summary>
-    /// <remedy>For a program, name the file of its start weights as <c>node.hospital.trainers.NAME.start</c>. If the
-    /// hospital was absent, start the nodes of the other hospitals. The next round asks them again. If the hub's
-    /// database is new or was restored from a backup, submit a new job under another name. In all other cases, do not
-    /// train with this hub until you know why its model differs.</remedy>
-    public static readonly FaultNumber SecaggModelChainBroken = new(5009, ExitCode.Failed);
-
-    /// <summary>A message belongs to a finished round or attempt. It was ignored.</summary>
-    /// <remedy>Nothing, if this happens occasionally: the message was late. If one hospital causes it often, check its
-    /// connection to the hub.</remedy>
+    /// <summary>An offer has a serial that the hospital has used already. Its masks are wiped.</summary>
+    /// <remedy>Nothing, if this happens occasionally: the message was late. The next attempt has new keys.</remedy>
     public static readonly FaultNumber SecaggStaleRound = new(5010, ExitCode.Failed);
-
-    /// <summary>The job adds no noise, and a hospital's policy says <c>without-noise = same-hospitals</c>. Another
-    /// hospital of the study dropped out of this round. So this hospital does not help to open the sum. The hub tries
-    /// the round again.</summary>
-    /// <remedy>Wait until the missing hospitals return, or add noise to the job (<c>privacy.mode</c>).</remedy>
-    public static readonly FaultNumber SecaggLedgerConflict = new(5011, ExitCode.Failed);
 
     /// <summary>A hospital could not open the secret shares that another hospital had encrypted for it. The shares were
     /// damaged or were not created by the protocol.</summary>
@@ -73,25 +52,25 @@ public static class SumFaults
     public static readonly FaultNumber SecaggBadShare = new(5012, ExitCode.Failed);
 
     /// <summary>Too few hospitals signed the same list of remaining hospitals. No hospital releases its shares, and the
-    /// sum stays encrypted.</summary>
+    /// sum stays masked.</summary>
     /// <remedy>Find out why the hospitals in the message did not sign. The round starts again.</remedy>
     public static readonly FaultNumber SecaggNotEnoughSignatures = new(5013, ExitCode.Failed);
 
-    /// <summary>A party sent two different versions of a message that it may send only once: its keys, its vector or
-    /// its inbox.</summary>
-    /// <remedy>If the party is a hospital, check whether two copies of its node are running. If it is the coordinator,
-    /// treat this as an attack.</remedy>
+    /// <summary>The hub sent two versions of a message that it may send only once: the members of an epoch, an inbox,
+    /// or the survivors. The hospital left the attempt.</summary>
+    /// <remedy>Check whether two hubs are running. If not, treat this as an attack.</remedy>
     public static readonly FaultNumber SecaggEquivocation = new(5014, ExitCode.Failed);
 
-    /// <summary>The available shares are not enough to recover a secret that is needed to open the sum.</summary>
-    /// <remedy>The round starts again with new keys. If the error returns, look in the record for a hospital whose
-    /// shares are wrong each time.</remedy>
+    /// <summary>The available shares are not enough to recover a secret that is needed to remove the masks.</summary>
+    /// <remedy>The round starts again with new keys. If the error returns with the same hospital, suspend that
+    /// hospital.</remedy>
     public static readonly FaultNumber SecaggShareUnrecoverable = new(5015, ExitCode.Failed);
 
-    /// <summary>The sum failed its own check. An update was changed, lost or counted twice. The sum was not
-    /// released.</summary>
-    /// <remedy>The round starts again. If the error returns, exclude one hospital at a time to find the one that sends
-    /// wrong vectors.</remedy>
+    /// <summary>A hospital has rejected a sum, and has not used it. The sum is not what the named hospitals sent for
+    /// this round: it was changed, replayed, or is incomplete. The hub may have done this, or a hospital has sent a
+    /// wrong vector. Nobody can tell which. The hospital's release record notes the rejection.</summary>
+    /// <remedy>The hub repeats the round. Tell the federation's office: a sound federation never has this error. If
+    /// it returns, check the memory and the disk of the hub's machine, and who controls that machine.</remedy>
     public static readonly FaultNumber SecaggBadSum = new(5016, ExitCode.Failed);
 
     /// <summary>The sum could overflow with this number of hospitals, these weights and this range. The result would be
@@ -99,55 +78,62 @@ public static class SumFaults
     /// <remedy>Set <c>job.secure-aggregation.ring-bits</c> to 64, or lower the range or the weight cap.</remedy>
     public static readonly FaultNumber SecaggOverflow = new(5017, ExitCode.Failed);
 
-    /// <summary>A message arrived after its phase had ended. Its hospital is excluded from this round.</summary>
-    /// <remedy>If one hospital is always late, find out why it is slow, or raise <c>job.cohort.deadline</c>.</remedy>
-    public static readonly FaultNumber SecaggDeadlinePassed = new(5020, ExitCode.Failed);
-
-    /// <summary>A message has the wrong length or order, or names a hospital twice. Its sender is excluded from this
-    /// attempt.</summary>
+    /// <summary>A message has the wrong length or order. Its sender is excluded from this attempt.</summary>
     /// <remedy>Check that the party in the message runs the same version.</remedy>
     public static readonly FaultNumber SecaggMalformed = new(5021, ExitCode.Failed);
 
-    /// <summary>A message came from a hospital that is not in the roster or not in this round.</summary>
-    /// <remedy>Nothing, if the hospital was late in an earlier phase. Otherwise check the roster.</remedy>
+    /// <summary>The hub named a hospital that is not in the study or not in the epoch.</summary>
+    /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
+    /// dishonest.</remedy>
     public static readonly FaultNumber SecaggNotInvited = new(5022, ExitCode.Failed);
 
-    /// <summary>A public key is not a point on the P-256 curve. A genuine key always is.</summary>
-    /// <remedy>Check that the hospital in the message runs an unmodified version on a platform that supports
-    /// P-256.</remedy>
+    /// <summary>Another hospital has sent a key that is not valid, or job keys that cannot be opened.</summary>
+    /// <remedy>Check that the hospital in the message runs an unmodified version. Suspend it if the error
+    /// returns.</remedy>
     public static readonly FaultNumber SecaggBadKey = new(5023, ExitCode.Failed);
 
-    /// <summary>The session did not expect this message in its current phase. The message was ignored.</summary>
-    /// <remedy>Nothing, if this happens occasionally: the message was repeated after a restart. If it happens often,
-    /// check that all parties run the same version.</remedy>
-    public static readonly FaultNumber SecaggWrongPhase = new(5024, ExitCode.Failed);
-
-    /// <summary>A hospital restarted during a round. Its secrets for the round were in memory only and are lost. It can
-    /// only repeat messages that it had stored.</summary>
-    /// <remedy>Nothing. The hospital takes part again in the next round or attempt.</remedy>
+    /// <summary>A hospital does not have the keys of the job's epoch. They exist only in memory, so a restart loses
+    /// them. A hospital also wipes them when a member is revoked or has a new key.</summary>
+    /// <remedy>Nothing. The hub begins a new epoch, and the hospital takes part again.</remedy>
     public static readonly FaultNumber SecaggSecretsLost = new(5025, ExitCode.Failed);
 
-    /// <summary>An uploaded vector is wrong. Its bytes differ from what the hospital signed or announced, its length
-    /// does not match the model, or its parts arrived in the wrong order.</summary>
-    /// <remedy>Nothing; the hospital is excluded from this attempt and takes part in the next one. If the error
-    /// returns, check the network and the disks.</remedy>
-    public static readonly FaultNumber SecaggBadUpload = new(5026, ExitCode.Failed);
-
-    /// <summary>The hub asked a hospital for a secure sum that differs from the offer that the hospital had accepted.
-    /// The plan, the hospitals or the model are different, or the round lies after the plan's last one. A hospital that
-    /// restarts during a round can also report this. If only the members files differ, the hospital reports
-    /// [FA-7040](#fa-7040-membersdiffer) instead.</summary>
-    /// <remedy>Nothing, if this happens once: the next attempt makes a new offer. If the error returns, run the same
-    /// version at the hub and the hospital, and give the hub the newest members file. If it still returns, report it:
-    /// the hub may be dishonest.</remedy>
+    /// <summary>The hub offered a round that does not follow from the job and its sums. For example, an exact job
+    /// began with other hospitals.</summary>
+    /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
+    /// dishonest.</remedy>
     public static readonly FaultNumber SecaggPlanMismatch = new(5027, ExitCode.Failed);
 
     /// <summary>In a job with noise, a hospital's privacy ledger is missing or is older than a state that the hospital
-    /// has already signed. The ledger was restored from a backup, replaced or lost. The other hospitals do not mask
-    /// updates with this hospital and tell the hub which state they saw. In the next attempt the hub sends that state
-    /// to the hospital. The hospital's ledger then refuses ([FA-6025](#fa-6025-ledgerrollback)), and the attempt
-    /// continues without this hospital.</summary>
+    /// has already signed. The ledger was restored from a backup, replaced or lost. The other hospitals agree on no
+    /// keys with this hospital, and tell the hub which state they saw. In the next attempt the hub sends that state to
+    /// the hospital. The hospital's ledger then refuses ([FA-6025](#fa-6025-ledgerrollback)), and the job continues
+    /// without this hospital.</summary>
     /// <remedy>At that hospital, find the cause and run <c>fedactors privacy reconcile</c>
     /// ([privacy.md](privacy.md#after-a-restore)). The other hospitals do not need to do anything.</remedy>
     public static readonly FaultNumber SecaggLedgerBehind = new(5028, ExitCode.Failed);
+
+    /// <summary>A hospital cannot catch up with a job, and is out of it. A hospital computes the job's state from all
+    /// sums, and takes it from nobody. The hub has deleted a sum that this hospital lacks, or no member of the epoch
+    /// has the key of a sum.</summary>
+    /// <remedy>If keys are missing, start the nodes of the hospitals that took part last, then submit the job again.
+    /// If a sum is deleted, abort and export the job, and submit a new one with <c>start-from</c>. For longer
+    /// absences, raise <c>node.hub.kept-sums</c>.</remedy>
+    public static readonly FaultNumber CannotCatchUp = new(5029, ExitCode.Failed);
+
+    /// <summary>The hospitals have ended a job because of what its sums showed. Only the job's researchers can read
+    /// the reason.</summary>
+    /// <remedy>A researcher of the study sees the reason and its remedy with <c>fedactors job show</c>.</remedy>
+    public static readonly FaultNumber EndedBySum = new(5030, ExitCode.Failed);
+
+    /// <summary>The hospitals do not release a result yet. Without noise, most hospitals of the first sum must have
+    /// signed it, because two models of one job would reveal a sum. Each hospital whose officer reviews results must
+    /// have signed it too.</summary>
+    /// <remedy>Start the nodes of the hospitals that the message names, or ask their data officers. If the job has
+    /// failed meanwhile, submit it again.</remedy>
+    public static readonly FaultNumber ResultHeld = new(5031, ExitCode.NotReady);
+
+    /// <summary>The refusal of a peer's message.</summary>
+    /// <param name="what">It may name hospitals and numbers, but never a key, a share or a vector.</param>
+    public static FaultException Refuse(FaultNumber number, string what) =>
+        new(new Fault(number, what, "", $"See {number.Code()} in docs/errors.md."));
 }

@@ -67,6 +67,8 @@ public sealed class CanonicalWriter : IDisposable
         return this;
     }
 
+    public CanonicalWriter Flag(bool value) => Int32(value ? 1 : 0);
+
     public CanonicalWriter Int64(long value)
     {
         BinaryPrimitives.WriteInt64BigEndian(Field(8), value);

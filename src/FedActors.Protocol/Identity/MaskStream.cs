@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Numerics;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
@@ -5,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace FedActors.Protocol.Identity;
 
 //  Mask stream
-//      Expands a 32-byte key to uniform residues mod 2^w, one for each word of a vector. Adds them to the vector or
-//      subtracts them.
+//      Expands a 32-byte key to uniform residues mod 2^w, one for each word of a vector, after one number mod 2^128
+//      for its tag. Adds them to the vector or subtracts them.
 //  Source:   AES-256 (FIPS 197) in counter mode (SP 800-38A 6.5), zero IV, 128-bit big-endian counter from 0. The
 //            stream is read as little-endian w-bit words. `openssl enc -aes-256-ctr` with that IV gives the same bits.
 //  Size:     any number of words. Use each key for one vector only: a mask that is used twice hides nothing.
@@ -19,43 +20,38 @@ public static class MaskStream
     /// <summary>Bytes in a key.</summary>
     public const int KeySize = AesCounterMode.KeySize;
 
+    private const int TagSize = 16;
     private const int TileSize = 8 * 1024;
     private const int KeysAtOnce = 128;
 
-    /// <summary>vector ± stream(key) for every key, mod 2^<paramref name="wordBits"/>.</summary>
+    /// <summary>(tag, vector) ± stream(key) for every key. The first 16 bytes of a stream cover the tag, mod 2^128. The
+    /// rest covers the words, mod 2^<paramref name="wordBits"/>.</summary>
     /// <param name="vector">Little-endian words; changed in place.</param>
     /// <param name="wordBits">32 or 64.</param>
     /// <param name="keys">32 bytes each, one after the other.</param>
     /// <param name="subtract">For each key, whether its stream is subtracted.</param>
+    /// <returns>The changed tag.</returns>
     /// <exception cref="ArgumentException">A length is wrong, or the word size is not 32 or 64.</exception>
-    public static void Apply(Span<byte> vector, int wordBits, ReadOnlySpan<byte> keys, ReadOnlySpan<bool> subtract)
+    public static UInt128 Apply(
+        UInt128 tag, Span<byte> vector, int wordBits, ReadOnlySpan<byte> keys, ReadOnlySpan<bool> subtract)
     {
         CheckWords(vector, wordBits);
         if (keys.Length != subtract.Length * KeySize)
             throw new ArgumentException($"{subtract.Length} keys need {KeySize} bytes each.", nameof(keys));
-        using var stream = new SecretBuffer(TileSize);
-        using var schedules = new SecretBuffer(Math.Min(KeysAtOnce, subtract.Length) * AesCounterMode.ScheduleSize);
         for (var first = 0; first < subtract.Length; first += KeysAtOnce)
         {
             var count = Math.Min(KeysAtOnce, subtract.Length - first);
+            using var schedules = new SecretBuffer(count * AesCounterMode.ScheduleSize);
             for (var i = 0; i < count; i++)
-                AesCounterMode.Expand(keys.Slice((first + i) * KeySize, KeySize), Schedule(i));
-            for (var start = 0; start < vector.Length; start += TileSize)
-            {
-                var tile = vector[start..Math.Min(vector.Length, start + TileSize)];
-                var steps = (tile.Length + AesCounterMode.Step - 1) / AesCounterMode.Step;
-                var filled = stream[..(steps * AesCounterMode.Step)];
-                for (var i = 0; i < count; i++)
-                {
-                    AesCounterMode.Fill(Schedule(i), start / AesCounterMode.BlockSize, filled);
-                    Add(tile, filled[..tile.Length], wordBits, subtract[first + i]);
-                }
-            }
+                AesCounterMode.Expand(keys.Slice((first + i) * KeySize, KeySize), GetSchedule(schedules, i));
+            tag = Apply(tag, vector, wordBits, schedules, subtract.Slice(first, count));
         }
-
-        Span<byte> Schedule(int key) =>
-            schedules.Span.Slice(key * AesCounterMode.ScheduleSize, AesCounterMode.ScheduleSize);
+        return tag;
     }
+
+    /// <summary>The shortest stream of at least this many bytes that <see cref="AesCounterMode"/> can write.</summary>
+    internal static int RoundUp(int bytes) =>
+        (bytes + AesCounterMode.Step - 1) / AesCounterMode.Step * AesCounterMode.Step;
 
     /// <summary>vector += other, mod 2^<paramref name="wordBits"/>. The hub sums uploads with it.</summary>
     /// <param name="vector">Little-endian words; changed in place.</param>
@@ -75,6 +71,33 @@ public static class MaskStream
             at += length;
         }
     }
+
+    private static UInt128 Apply(
+        UInt128 tag, Span<byte> vector, int wordBits, SecretBuffer schedules, ReadOnlySpan<bool> subtract)
+    {
+        using var stream = new SecretBuffer(RoundUp(TagSize + Math.Min(TileSize - TagSize, vector.Length)));
+        var skipped = TagSize;
+        for (var block = 0; !vector.IsEmpty; block += TileSize / AesCounterMode.BlockSize)
+        {
+            var tile = vector[..Math.Min(TileSize - skipped, vector.Length)];
+            for (var i = 0; i < subtract.Length; i++)
+            {
+                AesCounterMode.Fill(GetSchedule(schedules, i), block, stream.Span);
+                if (block == 0)
+                    tag = Add(tag, BinaryPrimitives.ReadUInt128LittleEndian(stream.Span), subtract[i]);
+                Add(tile, stream.Span.Slice(skipped, tile.Length), wordBits, subtract[i]);
+            }
+            vector = vector[tile.Length..];
+            skipped = 0;
+        }
+        return tag;
+    }
+
+    private static Span<byte> GetSchedule(SecretBuffer schedules, int key) =>
+        schedules.Span.Slice(key * AesCounterMode.ScheduleSize, AesCounterMode.ScheduleSize);
+
+    private static UInt128 Add(UInt128 tag, UInt128 mask, bool subtract) =>
+        unchecked(subtract ? tag - mask : tag + mask);
 
     private static void Add(Span<byte> vector, ReadOnlySpan<byte> other, int wordBits, bool subtract)
     {

@@ -1,7 +1,13 @@
+using FedActors.Protocol.Keys;
+
 namespace FedActors.Protocol.Identity;
 
 /// <summary>
-/// A person whom the federation's office has admitted. The private key stays on the person's machine.
+/// A person whom the federation's office has admitted. The private keys stay on the person's machine.
 /// </summary>
 /// <param name="Name">A plain name. No other member has it.</param>
-public sealed record Person(string Name, Role Role, SitePublicKey Key);
+public sealed record Person(string Name, Role Role, SitePublicKey Key)
+{
+    /// <summary>Hospitals encrypt results to this key. Only a researcher has one.</summary>
+    public ReaderKey? Reader { get; init; }
+}

@@ -9,13 +9,21 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
     /// <inheritdoc cref="RoundProtocol.Declined.Number"/>
     public FaultNumber? Number { get; init; }
 
+    public static Dropout Of(RoundProtocol.Declined declined, RoundPhase phase) =>
+        new(declined.Hospital, phase, declined.Reason, PeerText.Safe(declined.Detail)) { Number = declined.Number };
+
+    /// <param name="why">The reason, such as "suspended". Null means away.</param>
+    public static Dropout NotAsked(HospitalId hospital, RoundPhase phase, string? why) =>
+        new(hospital, phase, DropReason.Silent, $"Not asked: {why ?? "away"}.");
+
     /// <summary>Says only that the hospital is not in the sum.</summary>
     public static Dropout WithoutReason(HospitalId hospital) => new(hospital, RoundPhase.Commit, DropReason.Silent, "");
 
-    /// <summary>Whether the hospital's own rules or data do not allow the job.</summary>
+    /// <summary>Whether the hospital's own rules or data do not allow the job, or it cannot follow the job.</summary>
     public bool IsRefusal =>
         Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
-            or DropReason.NotApproved;
+            or DropReason.NotApproved
+        or DropReason.CannotCatchUp;
 
     /// <summary>Whether officer, policy or ledger refused. Only a person at the hospital can change that answer, so
     /// later rounds do not ask. Data, programs and pending approvals are checked again in each round.</summary>

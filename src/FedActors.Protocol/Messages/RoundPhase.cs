@@ -1,42 +1,39 @@
 namespace FedActors.Protocol.Messages;
 
-/// <summary>The phase of a round. The numbers are frozen because journals and records hold them.</summary>
+/// <summary>The phase of an attempt. The numbers are frozen because journals and records hold them.</summary>
 public enum RoundPhase
 {
     NotOpened = 0,
 
-    /// <summary>Hospitals train.</summary>
-    Training = 1,
+    /// <summary>The hospitals agree on the keys of a new epoch. Most attempts skip this.</summary>
+    Keys = 1,
 
-    /// <summary>The hub collects signed ephemeral keys (U1).</summary>
-    AdvertiseKeys = 2,
+    /// <summary>Hospitals fold the last sum, and answer the next step. A direct attempt has no other phase.</summary>
+    Training = 2,
 
-    /// <summary>The hub collects sealed shares (U2).</summary>
-    ShareKeys = 3,
+    /// <summary>The dealers (S) are durable, and the hub collects their uploads.</summary>
+    MaskedInput = 3,
 
-    /// <summary>The hub adds updates to the running sum.</summary>
-    MaskedInput = 4,
+    /// <summary>The survivors (U) are durable, and they sign both sets.</summary>
+    Consistency = 4,
 
-    /// <summary>The survivor set (U3) is durable, and the survivors sign it.</summary>
-    Consistency = 5,
+    /// <summary>The hub collects shares, and removes the masks.</summary>
+    Unmask = 5,
 
-    /// <summary>The hub collects shares of the masks and opens the sum.</summary>
-    Unmask = 6,
+    /// <summary>The coordinator makes the sealed sum durable.</summary>
+    Commit = 6,
 
-    /// <summary>The sum is open, and the coordinator makes the next model durable.</summary>
-    Commit = 7,
+    /// <summary>After the last round: the hospitals compare, sign and release the result.</summary>
+    Signing = 7,
 
     Closed = 8,
     Aborted = 9,
 }
 
-/// <summary>Groups of phases. The numbers of phases say nothing about their order.</summary>
+/// <summary>Groups of phases.</summary>
 public static class RoundPhases
 {
     public static bool IsOver(this RoundPhase phase) => phase is RoundPhase.Closed or RoundPhase.Aborted;
 
     public static bool IsOpen(this RoundPhase phase) => phase != RoundPhase.NotOpened && !phase.IsOver();
-
-    /// <summary>Whether the round needs nothing more from hospitals.</summary>
-    public static bool IsDecided(this RoundPhase phase) => phase == RoundPhase.Commit || phase.IsOver();
 }

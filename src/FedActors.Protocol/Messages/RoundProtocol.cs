@@ -1,162 +1,205 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
-using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Protocol.Messages;
 
 /// <summary>
-/// RoundSupervisor and its aggregator ↔ HospitalAgent, one round:
+/// RoundSupervisor ↔ HospitalAgent, one attempt. BlindSums.md has the rules. A direct attempt:
 /// <code>
-///   supervisor          aggregator           hospital
-///      │ ── RoundOffered ────┼────────────────▶ │   with AsksOnly: before a job's first round and before a new grant
-///      │ ◀───────────────────┼─ Ready, Declined │   nothing is computed or charged until enough hospitals are ready
-///      │ ── RoundOffered ────┼────────────────▶ │
-///      │ ◀───────────────────┼ Queued, Declined │
-///      │ ◀───────────────────┼───── UpdateReady │   SecureAggregationProtocol follows
-///      │                     │ UploadRequested▶ │   credit for so many pieces of the masked vector, from an offset
-///      │                     │ ─ SumPublished ▶ │   the hospital computes the next state
-///      │ ◀─── SumApplied ─── │ ◀── SumApplied ─ │   and has journaled its hash
-///      │ ── RoundClosed ─────┼────────────────▶ │
+///   supervisor                           hospital
+///      │ ── Offered, with the last sum ──▶ │   opens and folds the sum, derives the step, answers, masks
+///      │ ◀──────────────────────── Upload ─ │
 /// </code>
-/// A hospital that was absent does not know the round's model. It asks the other hospitals to sign
-/// the model. It needs n_c + 1 signatures, where n_c is the number of hospitals that may collude with the hub:
+/// A guarded attempt survives dropouts:
 /// <code>
-///   supervisor                           hospitals
-///      │ ◀──────────────────── ModelUnknown │   after RoundOffered, in place of training
-///      │ ── SignatureWanted ──────────────▶ │   to all others
-///      │ ◀───────────────────── ModelSigned │
-///      │ ── ModelProven ──────────────────▶ │   with n_c + 1 signatures: the hospital trains
+///      │ ── Offered, with the last sum ──▶ │
+///      │ ◀────────────────────────── Deal ─ │   secret shares
+///      │ ── Inbox ───────────────────────▶ │
+///      │ ◀──────────────────────── Upload ─ │
+///      │ ── Survivors ───────────────────▶ │
+///      │ ◀─────────────────── Consistency ─ │
+///      │ ── UnmaskRequest ───────────────▶ │
+///      │ ◀──────────────── UnmaskResponse ─ │   secret shares
 /// </code>
-/// Hospitals reply to the sender of each request. So a restarted supervisor or aggregator only has to ask again.
+/// A hospital may answer any question with <see cref="Declined"/>. If it lacks something, it asks first:
+/// <code>
+///   coordinator                          hospital
+///      │ ◀──── SumsWanted or StartWanted ─ │   through the supervisor
+///      │ ── Sums or StartSent ───────────▶ │
+/// </code>
+/// Hospitals reply to the sender of each request. So a restarted hub only has to ask again.
 /// </summary>
 public static class RoundProtocol
 {
-    public interface IRoundMessage : IWireMessage
-    {
-        RoundId Id { get; }
-    }
-
-    /// <summary>Supervisor → hospital. Answer the job's next step, or decline.</summary>
-    /// <param name="Model">SHA-256 of the state's weights; default if it has none.</param>
-    /// <param name="Cohort">The invited hospitals, sorted.</param>
-    public sealed record RoundOffered(RoundId Id, CompiledJob Job, Digest Model, ImmutableArray<HospitalId> Cohort)
-        : IRoundMessage
-    {
-        /// <summary>For a job with noise: the newest heads of the hospital's ledgers that the hub knows. The hospital's
-        /// own ledger must contain them. Before <see cref="To"/>, the heads of all hospitals.</summary>
-        public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
-
-        /// <summary>The hash of the keys of the hub and the cohort.</summary>
-        public Digest Roster { get; init; }
-
-        /// <summary>SHA-256 of the job's findings; default if there are none. They and the model are the state, from
-        /// which the hospital derives the question.</summary>
-        public Digest Findings { get; init; }
-
-        /// <summary>If true, the hospital only says whether it would answer: <see cref="Ready"/> or
-        /// <see cref="Declined"/>. It makes all its checks, but computes and charges nothing.</summary>
-        public bool AsksOnly { get; init; }
-
-        /// <summary>The offer for one hospital.</summary>
-        public RoundOffered To(HospitalId hospital)
-        {
-            if (Ledgers.IsEmpty)
-                return this;
-            return this with { Ledgers = Ledgers.RemoveAll(head => head.Hospital != hospital) };
-        }
-    }
-
-    /// <summary>Hospital → supervisor. Policy, ledger, data and program allow the round. The hospital keeps the round's
-    /// privacy budget from other jobs until the attempt ends.</summary>
-    public sealed record Ready(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
-
-    /// <summary>Hospital → supervisor. The job's program waits until the program of another job has ended its round.
-    /// The round's deadline begins anew. The hospital repeats this message three times in each deadline, and once more
-    /// when the program starts. So the round does not wait for a hospital that has lost its queue.</summary>
-    public sealed record Queued(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
-
-    /// <summary>Hospital → supervisor. Its update is ready to be masked.</summary>
-    public sealed record UpdateReady(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
-
-    /// <summary>Hospital → supervisor. No update of this hospital will come in this attempt.</summary>
-    /// <param name="Detail">One sentence for the round's record. It holds no patient's values.</param>
-    public sealed record Declined(RoundId Id, HospitalId Hospital, DropReason Reason, string Detail)
-        : IRoundMessage, IFromHospital
-    {
-        /// <summary>The number of the fault that the detail describes; null if it has none.</summary>
-        public FaultNumber? Number { get; init; }
-    }
-
-    /// <summary>
-    /// Aggregator → hospital. Send the update's bytes from <paramref name="FromOffset"/> on, at most <paramref
-    /// name="Credit"/> chunks.
-    /// </summary>
-    public sealed record UploadRequested(RoundId Id, long FromOffset, int Credit) : IRoundMessage
-    {
-        /// <summary>The session of the requested vector; null for the current one.</summary>
-        public Digest? Session { get; init; }
-
-        /// <summary>The length of the whole update in bytes.</summary>
-        public long? Total { get; init; }
-
-        /// <summary>The SHA-256 of the whole update. A hospital on another node sends the bytes as a file of this
-        /// name.</summary>
-        public Digest? File { get; init; }
-    }
-
-    /// <summary>Aggregator → hospital, after the session's Result. The open sum, from
-    /// which hospitals compute the next model.</summary>
-    /// <param name="Residues">The session's Result holds their SHA-256.</param>
-    public sealed record SumPublished(RoundId Id, ImmutableArray<byte> Residues) : IRoundMessage
-    {
-        /// <summary>If the residues are too many for one message: their SHA-256. The hospital then fetches them like a
-        /// model. Else null.</summary>
-        public Digest? Fetched { get; init; }
-    }
-
-    /// <summary>Hospital → aggregator → supervisor. The hospital has journaled which model follows from the sum. The
-    /// hub commits the round after n_c + 1 of these, so that hospitals that were absent can learn the next
-    /// model.</summary>
-    public sealed record SumApplied(RoundId Id, HospitalId Hospital) : IRoundMessage, IFromHospital;
-
-    /// <summary>Hospital → supervisor. The hospital does not know this model and needs others to sign
-    /// <paramref name="Claim"/>.</summary>
-    public sealed record ModelUnknown(RoundId Id, HospitalId Hospital, ModelClaim Claim) : IRoundMessage, IFromHospital;
-
-    /// <summary>Supervisor → hospital. Sign this statement if it is true.</summary>
-    public sealed record SignatureWanted(RoundId Id, ModelClaim Claim) : IRoundMessage;
-
-    /// <summary>Hospital → supervisor.</summary>
-    /// <param name="Signature">Over <see cref="ModelClaim.Statement"/>. Default if the hospital does not know the
-    /// model.</param>
-    public sealed record ModelSigned(RoundId Id, HospitalId Hospital, ModelClaim Claim, Signature Signature)
-        : IRoundMessage, IFromHospital;
-
-    /// <summary>Supervisor → hospital. The signatures that the hub could get.</summary>
-    public sealed record ModelProven(
-        RoundId Id, ModelClaim Claim, ImmutableArray<SurvivorSignature> Signatures) : IRoundMessage;
-
-    /// <summary>Supervisor → hospital. The attempt is over, and the hospital may delete what it stored.</summary>
-    /// <param name="Committed">The new model; null if none is committed.</param>
-    public sealed record RoundClosed(RoundId Id, Digest? Committed) : IRoundMessage;
-
-    /// <summary>Coordinator → hospital. The job has ended or pauses. The hospital may free its patients, its program
-    /// and its stored messages.</summary>
-    /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued since.</param>
-    public sealed record JobClosed(RoundId Id) : IRoundMessage;
-
     /// <summary>A round waits this long for a hospital that is <see cref="Queued"/>. A false claim cannot stop a job for
     /// longer.</summary>
     public static readonly TimeSpan LongestQueue = TimeSpan.FromDays(1);
 
-    /// <summary>Akka silently drops frames over 128,000 bytes. This size leaves room for the envelope.</summary>
-    public const int ChunkBytes = ChunkSize;
+    /// <summary>Supervisor → hospital. Answer the job's next step, or decline.</summary>
+    public sealed record Offered(Offer Offer, OfferStage Stage) : IRoundMessage
+    {
+        public RoundId Id => Offer.Id;
 
-    /// <summary>More bytes than this are large: they do not travel in messages.</summary>
-    public const int LargeBytes = 32 * ChunkBytes;
+        /// <summary>The sum of the round before, unless it is large.</summary>
+        public SealedSum? Previous { get; init; }
+
+        /// <summary>The newest round that a <see cref="Letter"/> at the hub describes.</summary>
+        public int Reported { get; init; }
+    }
+
+    /// <summary>Hospital → supervisor. Policy, ledger, data and program allow the round. Nothing is computed or charged
+    /// yet. The hospital keeps the round's privacy budget from other jobs until the attempt ends.</summary>
+    public sealed record Ready(RoundId Id, HospitalId Hospital) : IRoundAnswer;
+
+    /// <summary>Hospital → supervisor. The job's program waits until the program of another job has ended its round.
+    /// The round's deadline begins anew. The hospital repeats this message three times in each deadline, and once more
+    /// when the program starts. So the round does not wait for a hospital that has lost its queue.</summary>
+    public sealed record Queued(RoundId Id, HospitalId Hospital) : IRoundAnswer;
+
+    /// <summary>Hospital → hub. The hospital takes no further part in this attempt.</summary>
+    /// <param name="Detail">One sentence for the round's record. It follows from no patient and from no sum.</param>
+    public sealed record Declined(RoundId Id, HospitalId Hospital, DropReason Reason, string Detail) : IRoundAnswer
+    {
+        /// <summary>The number of the fault that the detail describes; null if it has none.</summary>
+        public FaultNumber? Number { get; init; }
+
+        /// <summary>With <see cref="DropReason.Rejected"/>: the round of the sum. With
+        /// <see cref="DropReason.OtherDraw"/>: the right <see cref="Offer.Draw"/>.</summary>
+        public int Subject { get; init; }
+
+        /// <summary>A head that another hospital has signed, and that its <see cref="Hello"/> contradicts.</summary>
+        public SignedLedgerHead? Ledger { get; init; }
+    }
+
+    /// <summary>Hospital → supervisor. The hospital's weight delta, or its counts: sealed and masked.</summary>
+    /// <param name="View">As <see cref="Seal.View"/>. Only uploads with the same view can be added.</param>
+    public sealed record Upload(RoundId Id, Digest View, Contribution Contribution, SealedVector Vector)
+        : IRoundAnswer, ICarriesPayload
+    {
+        public HospitalId Hospital => Contribution.Hospital;
+
+        /// <summary>If the step improves the model: its number among such steps, from 1. Else 0.</summary>
+        public int Iteration { get; init; }
+
+        /// <summary>The hospital's disk holds its state after this round. It needs no older sum again.</summary>
+        public int Stored { get; init; }
+
+        public Payload GetPayload() => Vector.Words;
+
+        public ICarriesPayload With(Payload payload) => this with { Vector = Vector with { Words = payload } };
+    }
+
+    /// <summary>What the hub keeps of a <see cref="Deal"/>, to check and to use the secrets that it recovers.</summary>
+    /// <param name="Escrows">For each invited hospital: the pair's seed under the escrow key. Empty for the dealer.
+    /// </param>
+    public sealed record Dealer(
+        HospitalId Hospital, Digest SeedCommitment, Digest EscrowCommitment, ImmutableArray<ByteString> Escrows);
+
+    /// <summary>Hospital → supervisor. The secret shares of a guarded attempt.</summary>
+    /// <param name="Envelopes">For each invited hospital: its two shares, encrypted. Empty for the dealer.</param>
+    public sealed record Deal(RoundId Id, Dealer Dealer, Digest View, ImmutableArray<ByteString> Envelopes)
+        : IRoundAnswer
+    {
+        public HospitalId Hospital => Dealer.Hospital;
+    }
+
+    /// <summary>Supervisor → hospital.</summary>
+    /// <param name="Dealers">S, sorted.</param>
+    /// <param name="Envelopes">From each other dealer, in the same order.</param>
+    public sealed record Inbox(RoundId Id, ImmutableArray<HospitalId> Dealers, ImmutableArray<ByteString> Envelopes)
+        : IRoundMessage;
+
+    /// <summary>Supervisor → hospital.</summary>
+    /// <param name="Hospitals">U: those with a whole upload, sorted.</param>
+    public sealed record Survivors(RoundId Id, ImmutableArray<HospitalId> Hospitals) : IRoundMessage;
+
+    /// <summary>Hospital → supervisor.</summary>
+    /// <param name="Signature">Of <see cref="GuardedAttempt.DescribeSets"/>.</param>
+    public sealed record Consistency(RoundId Id, HospitalId Hospital, Signature Signature) : IRoundAnswer;
+
+    /// <summary>Supervisor → hospital. A quorum of the survivors has signed the same sets.</summary>
+    public sealed record UnmaskRequest(RoundId Id, ImmutableArray<Consistency> Signatures) : IRoundMessage;
+
+    /// <summary>Hospital → supervisor.</summary>
+    /// <param name="Shares">For each dealer: a share of its own seed if it has survived, else of its escrow key.
+    /// </param>
+    public sealed record UnmaskResponse(RoundId Id, HospitalId Hospital, ImmutableArray<ByteString> Shares)
+        : IRoundAnswer;
+
+    /// <summary>Hospital → coordinator. The hospital lacks the sums from this round on.</summary>
+    public sealed record SumsWanted(RoundId Id, HospitalId Hospital, int Round) : IRoundAnswer;
+
+    /// <summary>Coordinator → hospital.</summary>
+    /// <param name="Round">The round that was asked for.</param>
+    /// <param name="Rounds">The sums from that round on: one large sum, or several small ones. Empty if the hub has
+    /// deleted that round's sum.</param>
+    public sealed record Sums(RoundId Id, int Round, ImmutableArray<SealedSum> Rounds) : ICarriesPayload
+    {
+        public Payload GetPayload() => Rounds is [var only] ? only.Vector.Words : Payload.Empty;
+
+        public ICarriesPayload With(Payload payload) => this with { Rounds = [Rounds[0].With(payload)] };
+    }
+
+    /// <summary>Hospital → coordinator. The hospital lacks the weights that the job starts from.</summary>
+    public sealed record StartWanted(RoundId Id, HospitalId Hospital) : IRoundAnswer;
+
+    /// <summary>Coordinator → hospital.</summary>
+    /// <param name="Start">The weights that the job brings, in the open. Or what another hospital has answered to
+    /// <see cref="ModelWanted"/>. Empty if the hub has neither.</param>
+    public sealed record StartSent(RoundId Id, Payload Start) : ICarriesPayload
+    {
+        public Payload GetPayload() => Start;
+
+        public ICarriesPayload With(Payload payload) => this with { Start = payload };
+    }
+
+    /// <summary>Coordinator → hospital. Another member of this epoch lacks the result that the job starts from.
+    /// </summary>
+    public sealed record ModelWanted(RoundId Id, Digest Epoch) : IRoundMessage;
+
+    /// <summary>Hospital → coordinator.</summary>
+    /// <param name="Model">The earlier result with its weights and signatures, under the epoch's job key. Empty if the
+    /// hospital lacks it too.</param>
+    public sealed record ModelSent(RoundId Id, HospitalId Hospital, Payload Model) : IRoundAnswer, ICarriesPayload
+    {
+        public Payload GetPayload() => Model;
+
+        public ICarriesPayload With(Payload payload) => this with { Model = payload };
+    }
+
+    /// <summary>Hospital → coordinator. Progress, or the reason of a refusal, for the job's researchers.</summary>
+    public sealed record Reported(RoundId Id, Letter Letter) : IRoundAnswer
+    {
+        public HospitalId Hospital => Letter.Hospital;
+    }
+
+    /// <summary>Supervisor → hospital. The attempt is over without this hospital's vector. It may stop its work.
+    /// </summary>
+    public sealed record AttemptClosed(RoundId Id) : IRoundMessage;
+
+    /// <summary>Coordinator → hospital. The job has ended or pauses. The hospital may free its patients, its program
+    /// and the keys of the epoch.</summary>
+    /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued since.</param>
+    /// <param name="IsFinal">Whether the hub has the job's last result. The hospital then deletes the job's keys and
+    /// its state.</param>
+    public sealed record JobClosed(RoundId Id, bool IsFinal) : IRoundMessage;
+}
+
+/// <summary>Whether a hospital answers an offer with its vector, or first with <see cref="RoundProtocol.Ready"/>.
+/// </summary>
+public enum OfferStage
+{
+    /// <summary>The hospital only says whether it would answer.</summary>
+    Asks = 1,
+
+    /// <summary>The hospital answers, unless the step needs a new grant of its ledger.</summary>
+    Usual = 2,
+
+    /// <summary>Enough hospitals are ready. The hospital answers.</summary>
+    Confirmed = 3,
 }
 
 /// <summary>Why a hospital is not in a round's sum. The numbers are frozen because journals hold them.</summary>
@@ -168,8 +211,8 @@ public enum DropReason
     /// <summary>The hospital's rules or data do not fit the job.</summary>
     Refused = 2,
 
-    /// <summary>The hospital could not get the model.</summary>
-    ModelUnavailable = 4,
+    /// <summary>The hospital lacks a sum or a key, so it cannot reach the round's state.</summary>
+    CannotCatchUp = 4,
 
     /// <summary>The hospital sent something that the protocol does not allow.</summary>
     Malformed = 5,
@@ -177,14 +220,13 @@ public enum DropReason
     /// <summary>The hospital's public number of patients is above the plan's weight cap.</summary>
     WeightAboveCap = 6,
 
-    /// <summary>The hospital left the secure session. The detail gives the code.</summary>
+    /// <summary>The hospital has refused a message of the hub or of another hospital.</summary>
     Withdrew = 7,
 
-    /// <summary>Its privacy policy or its ledger does not allow the job; the detail begins with the
-    /// number of the reason.</summary>
+    /// <summary>Its privacy policy or its ledger does not allow the job.</summary>
     PrivacyRefused = 8,
 
-    /// <summary>The hospital could not write its release record, so it sends no update.</summary>
+    /// <summary>The hospital could not write its release record or the job's keys, so it sends no update.</summary>
     StateNotKept = 9,
 
     /// <summary>An unexpected error in a step that does not see patients.</summary>
@@ -193,11 +235,23 @@ public enum DropReason
     /// <summary>The hospital already took part in a later round of the job. The hub's journal is too old.</summary>
     Ahead = 11,
 
-    /// <summary>Hospital and hub know other keys for this round. One of them has an older members file.</summary>
-    OtherMembers = 12,
+    /// <summary>The hospital is no member of the epoch, or has lost its keys in a restart.</summary>
+    NeedsKeys = 12,
 
     /// <summary>The hospital keeps the rest of its privacy budget for another job that is about to begin.</summary>
     BudgetReserved = 13,
+
+    /// <summary>A sum has failed the hospital's check. It was not folded.</summary>
+    Rejected = 14,
+
+    /// <summary>The job has no further step.</summary>
+    Done = 15,
+
+    /// <summary>The step needs another choice of hospitals.</summary>
+    OtherDraw = 16,
+
+    /// <summary>The result waits for a data officer.</summary>
+    Held = 17,
 
     /// <summary>The hospital has not approved the job or its study, or has withdrawn.</summary>
     NotApproved = 20,

@@ -52,7 +52,8 @@ public static class StudyProtocol
     /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
     public sealed record Answer(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
     {
-        /// <summary>Whether each sum of the job must hold all hospitals of the study.</summary>
+        /// <summary>For a study: whether the hospital demands <see cref="SignedJob.NeedsAll"/> of jobs without noise.
+        /// </summary>
         public bool NeedsAll { get; init; }
 
         /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.

@@ -23,25 +23,8 @@ public static class HospitalSet
     public static bool IsSubset(ImmutableArray<HospitalId> part, ImmutableArray<HospitalId> whole) =>
         part.All(hospital => Holds(whole, hospital));
 
-    /// <summary>Hash of U1: the members and their advertised keys.</summary>
-    public static Digest KeysHash(Digest session, ImmutableArray<SecureAggregationProtocol.Advertise> u1)
-    {
-        using var writer = new CanonicalWriter("FA/U1/v1");
-        writer.Digest(session).Int32(u1.Length);
-        foreach (var advert in u1)
-            writer.Hospital(advert.Hospital).Digest(advert.Statement());
-        return writer.Hash();
-    }
-
-    /// <summary>Hash of U2: the hospitals that shared their secrets.</summary>
-    public static Digest SharersHash(Digest session, ImmutableArray<HospitalId> u2) => Hash("FA/U2/v1", session, u2);
-
-    /// <summary>Hash of U3: the survivors, whose updates are summed.</summary>
-    public static Digest SurvivorsHash(Digest session, ImmutableArray<HospitalId> u3) => Hash("FA/U3/v1", session, u3);
-
-    private static Digest Hash(string label, Digest session, ImmutableArray<HospitalId> hospitals)
-    {
-        using var writer = new CanonicalWriter(label);
-        return writer.Digest(session).Hospitals(hospitals).Hash();
-    }
+    /// <summary>Whether a list from a peer is sorted, and lies within the sorted set <paramref name="whole"/>.
+    /// </summary>
+    public static bool IsSortedSubset(ImmutableArray<HospitalId> part, ImmutableArray<HospitalId> whole) =>
+        IsSorted(part) && IsSubset(part, whole);
 }

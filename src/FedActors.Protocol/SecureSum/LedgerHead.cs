@@ -30,9 +30,14 @@ public sealed record SignedLedgerHead(HospitalId Hospital, string Scope, LedgerH
     public bool IsSignedBy(SitePublicKey key) =>
         Scope.Length <= LongestScope && key.Verifies(Statement(Hospital, Scope, Head), Signature);
 
-    /// <summary>Writes the hash of this head and its signature into a message that contains the head.</summary>
-    public void WriteTo(CanonicalWriter writer) =>
-        writer.Digest(Statement(Hospital, Scope, Head)).Bytes(Signature.Span);
+    /// <summary>Writes a head and its signature into a message that may contain one.</summary>
+    public static CanonicalWriter Write(SignedLedgerHead? head, CanonicalWriter writer)
+    {
+        writer.Flag(head is not null);
+        if (head is not null)
+            writer.Digest(Statement(head.Hospital, head.Scope, head.Head)).Bytes(head.Signature.Span);
+        return writer;
+    }
 
     private static Digest Statement(HospitalId hospital, string scope, LedgerHead head) =>
         new CanonicalWriter("FA/ledger-head/v1").Hospital(hospital).Text(scope)

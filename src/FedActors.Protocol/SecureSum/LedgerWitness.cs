@@ -24,7 +24,7 @@ public sealed class LedgerWitness
     public static LedgerWitness Empty { get; } = new([]);
 
     /// <summary>
-    /// The hospitals whose heads a hospital remembers if sums are plain. In a small federation these are all others. In
+    /// The hospitals about whose ledgers the hub asks a hospital. In a small federation these are all others. In
     /// a large one they are the next hospitals in the roster, so that messages and storage grow with the number of
     /// hospitals and not with its square.
     /// </summary>

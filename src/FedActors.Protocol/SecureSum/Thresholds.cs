@@ -7,11 +7,11 @@ namespace FedActors.Protocol.SecureSum;
 //      and on how many of them may collude with the hub.
 //  Source:   Bonawitz et al., CCS 2017, active adversary: 2q > n + n_c,
 //            one threshold for signatures and shares (t = q).
-//  Numbers:  n_c = max(1, ceil(n/3) - 1) unless the policy says more; q = floor((n + n_c)/2) + 1; least survivors =
+//  Numbers:  n_c = max(1, ceil(n/3) - 1) unless the job assumes more; q = floor((n + n_c)/2) + 1; least survivors =
 //            max(3, n_c + 2, q, policy).
 //  Proof:    Thresholds.md
 
-/// <summary>The thresholds of a round. Every hospital computes them itself and refuses weaker ones.</summary>
+/// <summary>The thresholds of a round. Every hospital computes them itself.</summary>
 /// <param name="Hospitals">Invited hospitals: n.</param>
 /// <param name="Corrupt">Hospitals that may collude with the hub: n_c.</param>
 /// <param name="Quorum">Needed signatures on the survivor set, and needed shares to recover a secret: q = t.</param>
@@ -20,6 +20,9 @@ public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinS
 {
     /// <summary>The least number of hospitals. With fewer, a sum does not hide single updates.</summary>
     public const int LeastHospitals = CohortRules.LeastHospitals;
+
+    /// <summary>The most hospitals of a job. Each pair of them has a mask in every round.</summary>
+    public const int MostHospitals = 256;
 
     /// <summary>Hospitals that may drop out before the survivors are fixed without preventing a sum.</summary>
     public int ToleratedDropouts => Hospitals - MinSurvivors;
@@ -45,20 +48,18 @@ public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinS
     }
 
     /// <summary>The thresholds of a round whose sum needs at least <paramref name="least"/> hospitals. A cohort that is
-    /// too small gets thresholds that no session accepts.</summary>
-    public static Thresholds Choose(int invited, int least)
+    /// too small gets thresholds that it cannot meet.</summary>
+    /// <param name="colluders">The hospitals that the job's shared noise assumes to collude. They count as corrupt.
+    /// </param>
+    public static Thresholds Choose(int invited, int least, int colluders = 0)
     {
         if (invited < LeastHospitals || invited < least)
             return new Thresholds(invited, Corrupt: 0, Quorum: invited, MinSurvivors: Math.Max(invited, least));
-        return For(invited, minSurvivors: least);
+        // With n - 2 corrupt hospitals, a sum already needs all hospitals.
+        var corrupt = Math.Clamp(colluders, DefaultCorrupt(invited), invited - 2);
+        return For(invited, corrupt, least);
     }
 
-    /// <summary>
-    /// Whether these thresholds can be met and are at least as strong as <paramref name="own"/>, for the same number of
-    /// hospitals.
-    /// </summary>
-    public bool AtLeast(Thresholds own) =>
-        Hospitals == own.Hospitals && Corrupt >= own.Corrupt && Quorum >= own.Quorum && MinSurvivors >= own.MinSurvivors
-        && MinSurvivors >= Quorum && MinSurvivors >= Corrupt + 2 && 2 * Quorum > Hospitals + Corrupt
-        && MinSurvivors <= Hospitals;
+    /// <summary>The hospitals whose equal answers convince the hub: n_c + 1. At least one of them is honest.</summary>
+    public int Convincing => Corrupt + 1;
 }

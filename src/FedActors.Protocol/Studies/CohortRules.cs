@@ -26,7 +26,8 @@ public sealed record CohortRules
     [Setting("Hospitals that every round needs.")]
     public ImmutableArray<HospitalId> Require { get; init; } = [];
 
-    [Setting("Smallest share of all training patients that a round needs, 0 to 1.", Maximum = 1)]
+    [Setting("Smallest share of all training patients that a round needs, 0 to 1. The hub cannot see it, so a sum "
+        + "with fewer patients ends the job with its newest model.", Maximum = 1)]
     public double MinimumSampleShare { get; init; }
 
     [Setting("Attempts at one round before the job fails. They are counted since the job was last submitted. Waiting "
@@ -53,10 +54,32 @@ public sealed record CohortRules
         Require = [.. Require.Union(hospitals).Order()],
     };
 
+    /// <summary>Why these hospitals are too few for the rules; empty if they are enough.</summary>
+    public IEnumerable<Fault> FindFaults(ImmutableArray<HospitalId> hospitals)
+    {
+        if (Minimum > hospitals.Length)
+            yield return LackHospitals(hospitals.Length);
+        foreach (var hospital in Require.Except(hospitals))
+            yield return new Fault(JobFaults.UnknownHospital,
+                $"The job requires '{hospital}', which is not among the hospitals.",
+                "job.cohort.require", $"Known: {string.Join(", ", hospitals.Order())}.");
+    }
+
     /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
     public Fault? CheckMinimum() => Minimum >= LeastHospitals ? null : new Fault(
         InputFaults.NotAllowedTogether,
         $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
             + "other's.",
         "job.cohort.minimum", "Set it to 3 or more.");
+
+    private Fault LackHospitals(int hospitals)
+    {
+        var fix = hospitals < Thresholds.LeastHospitals
+            ? "A secure sum needs 3 hospitals. In a simulation, check the column hospital."
+            : $"Set it to {hospitals} or fewer.";
+        return new Fault(InputFaults.ValueOutOfRange,
+            $"The job needs {Minimum} hospitals, but there are only {hospitals}. A revoked hospital does not "
+                + "count. In a simulation, neither does a hospital without training patients.",
+            "job.cohort.minimum", fix);
+    }
 }

@@ -1,6 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Settings;
 
 namespace FedActors.Protocol.Studies;
 
@@ -11,11 +14,11 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     // A job never changes, and all hospitals of a process ask about the same one in every round.
     private static readonly ConditionalWeakTable<CompiledJob, Digests> Known = [];
 
-    /// <summary>What the hub adds when it begins the job. No signature covers it.</summary>
+    /// <summary>What a hospital adds when it begins the job. It is never signed or sent.</summary>
     public JobStart Start { get; init; } = JobStart.None;
 
     /// <summary>Names one run of the job: its terms, its settings and its start. A run continues only with the same
-    /// hash.</summary>
+    /// hash. It can cover an earlier model, so the hub must not learn it.</summary>
     public Digest Hash => Known.GetValue(this, Measure).Run;
 
     /// <summary>As <see cref="JobTerms.Identify"/>.</summary>
@@ -32,10 +35,34 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     public static CompiledJob Seal(JobTerms terms, string settings) =>
         new(terms with { Settings = HashText(settings) }, settings);
 
+    /// <summary>Checks all that needs no analysis.</summary>
+    /// <exception cref="FaultException">The job is malformed.</exception>
+    public void CheckTerms()
+    {
+        if (!IsIntact)
+            throw Refuse("job", "The job's settings do not match their hash.", "Submit the job again.");
+        if (!HospitalId.IsPlain(Terms.Name))
+            throw Refuse("job.name", "The job has no valid name.", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
+        if (!HospitalId.IsPlain(Terms.FullName))
+            throw Refuse("job.name", $"'{Terms.FullName}' is too long.",
+                "The names of study and job may have 63 characters together.");
+        if (Terms.StartFrom is { } earlier && (earlier == Terms.Name || !HospitalId.IsPlain(earlier)))
+            throw Refuse("job.start-from", $"'{earlier}' is not the name of another job.",
+                "Give the name of the earlier job whose model is the starting point.");
+        if (!HospitalSet.IsSorted(Terms.Cohort.Require))
+            throw Refuse("job.cohort.require", "The hospitals are not sorted, or one is named twice.",
+                "Name each hospital once.");
+        if (SettingRanges.FindExcess(Terms) is { } key)
+            throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
+    }
+
     /// <summary>The same job in this study.</summary>
     public CompiledJob Within(string study) => this with { Terms = Terms with { Study = study } };
 
     public override string ToString() => $"job {Terms.FullName}";
+
+    private static FaultException Refuse(string key, string what, string fix) =>
+        new(new Fault(InputFaults.ValueOutOfRange, PeerText.Safe(what), key, fix));
 
     private static Digest HashText(string text) => Digest.Of(Encoding.UTF8.GetBytes(text));
 
@@ -52,7 +79,8 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     private sealed record Digests(Digest Terms, Digest Settings, Digest Run);
 }
 
-/// <summary>What only the hub knows when a job begins. Each hospital checks that the job asks for it.</summary>
+/// <summary>What is known only when a job begins. Each hospital takes the earlier model from its own results. The
+/// hub adds the public numbers of patients.</summary>
 /// <param name="Weights">SHA-256 of the weights of the earlier job; null unless the job starts from one.</param>
 /// <param name="Inherited">How the earlier job has described those weights; empty if the job needs no description.
 /// </param>

@@ -23,15 +23,15 @@ public sealed record JobTerms(
     public long Seed { get; init; } = 1;
 
     [Setting("Earlier job whose model is the starting point. Left out: training starts from weights that follow from "
-        + "the seed. A hub uses the model of an earlier job at the same hub. A simulation uses the model in the "
+        + "the seed. Hospitals use the model of an earlier job of the study. A simulation uses the model in the "
         + "result folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
     public string? StartFrom { get; init; }
 
     /// <summary>SHA-256 of the weights that the job brings; null if it brings none. Hospitals accept them only if their
-    /// policy lists them, or if other hospitals computed them.</summary>
+    /// policy lists them, or if they have computed them. The hub can read them.</summary>
     public Digest? Weights { get; init; }
 
-    [Setting("Longest time of each phase after training: keys, shares, masked updates, unmasking. "
+    [Setting("Longest time of each phase but the training: keys, masked updates, signatures, unmasking. "
         + "The time begins again while a large update or sum makes progress.",
         Section = "secure-aggregation", Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
     public TimeSpan PhaseDeadline { get; init; } = TimeSpan.FromMinutes(1);

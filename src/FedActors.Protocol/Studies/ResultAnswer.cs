@@ -1,3 +1,4 @@
+using System.Text.Json;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
@@ -10,9 +11,6 @@ public enum ResultVerdict
 
     /// <summary>The hospital computed the same result and the same model from the job's secure sums.</summary>
     Computed = 2,
-
-    /// <summary>The hospital took part in secure sums, but it did not see the last one.</summary>
-    MissedLastSum = 4,
 
     /// <summary>The hospital computed another result or another model.</summary>
     Differs = 5,
@@ -32,17 +30,25 @@ public sealed record ResultAnswer(
     public static string Describe(ResultVerdict verdict) => verdict switch
     {
         ResultVerdict.Computed => "computed this result",
-        ResultVerdict.MissedLastSum => "took part, and could not check the result, because it missed the last sum",
-        ResultVerdict.Differs => "computed another result than the hub",
+        ResultVerdict.Differs => "computed another result",
         _ => "has not signed",
     };
 
-    public ResultAnswer Sign(ResultClaim claim, SiteKey key) => this with { Signature = key.Sign(Hash(claim)) };
+    /// <summary>Reads <see cref="ToBytes"/>; null if the bytes are not an answer.</summary>
+    public static ResultAnswer? Parse(ReadOnlySpan<byte> bytes) => SignatureFile.TryParse<ResultAnswer>(bytes);
+
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, SignatureFile.Json);
+
+    public ResultAnswer Sign(ResultClaim claim, SiteKey key) =>
+        this with { Signature = key.Sign(Hash(claim.ComputeHash())) };
 
     /// <summary>Whether this hospital of the roster and of the study has signed exactly this answer.</summary>
-    public bool IsGenuine(ResultClaim claim, Roster roster) => claim.Study.Plan.Hospitals.Contains(Hospital)
-        && roster.KeyOf(Hospital) is { } key && key.Verifies(Hash(claim), Signature);
+    public bool IsGenuine(ResultClaim claim, Roster roster) => IsGenuine(claim.Study, claim.ComputeHash(), roster);
 
-    private Digest Hash(ResultClaim claim) => new CanonicalWriter("FA/result-answer/v1")
-        .Digest(claim.ComputeHash()).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
+    /// <inheritdoc cref="IsGenuine(ResultClaim, Roster)"/>
+    public bool IsGenuine(SignedStudy study, Digest claim, Roster roster) =>
+        study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verifies(Hash(claim), Signature) == true;
+
+    private Digest Hash(Digest claim) => new CanonicalWriter("FA/result-answer/v1")
+        .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
 }

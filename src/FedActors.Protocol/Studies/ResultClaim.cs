@@ -9,6 +9,10 @@ namespace FedActors.Protocol.Studies;
 public sealed record ResultClaim(SignedStudy Study, SignedJob Job, Digest Result, Digest Model)
 {
     /// <summary>Covers the federation, the study, the job, the result and the model.</summary>
-    public Digest ComputeHash() => new CanonicalWriter("FA/result/v1")
-        .Digest(Study.Federation).Digest(Study.Hash).Digest(Job.ComputeHash()).Digest(Result).Digest(Model).Seal();
+    public Digest ComputeHash() => ComputeHash(Study, Job.ComputeHash(), Result, Model);
+
+    /// <summary>The same for a job of which only the hash is known.</summary>
+    public static Digest ComputeHash(SignedStudy study, Digest job, Digest result, Digest model) =>
+        new CanonicalWriter("FA/result/v1")
+            .Digest(study.Federation).Digest(study.Hash).Digest(job).Digest(result).Digest(model).Seal();
 }

@@ -47,19 +47,21 @@ public sealed record ResultEvidence(
             return null;
         var names = string.Join(", ", List(ResultVerdict.Differs));
         return new Fault(StudyFaults.ResultDisputed,
-            $"{names} computed another result than the hub. {PeerText.Safe(first.Detail)}", "",
-            "Do not use the result. Check that the hub and the hospitals run the same version of FedActors. If they "
-                + "do, tell the federation's office.");
+            $"{names} computed another result. {PeerText.Safe(first.Detail)}", "",
+            "Do not use the result. Check that all hospitals run the same version of FedActors. If they do, tell the "
+            + "federation's office.");
     }
 
-    /// <summary>Says that the answers confirm nothing; null if they do.</summary>
-    /// <remarks>A hub can withhold the last secure sum from all hospitals, and then show them any result. So
-    /// participation is not enough.</remarks>
+    /// <summary>Says that so few hospitals have signed that all of them may lie; null if there are enough.</summary>
+    /// <remarks>Anybody can encrypt a made-up result to a researcher. Only signatures show who computed it.</remarks>
     public Fault? FindLackOfSigners()
     {
-        if (Answers.Any(answer => answer.Verdict == ResultVerdict.Computed))
+        var signers = List(ResultVerdict.Computed).Length;
+        var needed = Claim.Job.Quorum.CountSigners();
+        if (signers >= needed)
             return null;
-        return new Fault(StudyFaults.ResultNotSigned, "No hospital has confirmed this result.", "",
+        return new Fault(StudyFaults.ResultNotSigned,
+            $"Too few hospitals have confirmed this result: {signers}. It needs {needed}.", "",
             "Run the job again under another name, while its hospitals are connected.");
     }
 

@@ -11,9 +11,9 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 {
     public const string Name = "signatures.json";
 
-    private const string CurrentSchema = "fedactors.signatures/2";
+    private const string CurrentSchema = "fedactors.signatures/3";
 
-    private static readonly JsonSerializerOptions Json = new()
+    internal static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         WriteIndented = true,
@@ -42,18 +42,18 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 
     /// <summary>Reads <see cref="ToBytes"/>. It checks no signature.</summary>
     /// <exception cref="FaultException">FA-8213: the bytes are not such a file.</exception>
-    public static SignatureFile Parse(ReadOnlySpan<byte> bytes)
+    public static SignatureFile Parse(ReadOnlySpan<byte> bytes) =>
+        TryParse<SignatureFile>(bytes) is { Schema: CurrentSchema } file ? file : throw Damaged();
+
+    internal static T? TryParse<T>(ReadOnlySpan<byte> bytes) where T : class
     {
         try
         {
-            if (HasNull(bytes))
-                throw Damaged();
-            var file = JsonSerializer.Deserialize<SignatureFile>(bytes, Json)!;
-            return file.Schema == CurrentSchema ? file : throw Damaged();
+            return HasNull(bytes) ? null : JsonSerializer.Deserialize<T>(bytes, Json);
         }
         catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
         {
-            throw Damaged();
+            return null;
         }
     }
 

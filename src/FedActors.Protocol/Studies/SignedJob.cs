@@ -1,33 +1,48 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Studies;
 
 /// <summary>A job as a researcher has submitted it.</summary>
 /// <param name="Study">The <see cref="SignedStudy.Hash"/> of the job's study.</param>
+/// <param name="NeedsAll">Whether every sum must hold all hospitals of the study. All hospitals must follow the same
+/// rule. Otherwise some could repeat a sum without the others, and the difference would be the others' vectors.</param>
 /// <param name="Author">The person who signed.</param>
-/// <param name="Signature">Of <see cref="ComputeHash"/>.</param>
-public sealed record SignedJob(Digest Study, CompiledJob Job, string Author, Signature Signature)
+public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline, bool NeedsAll, string Author)
 {
     private static readonly ConditionalWeakTable<SignedJob, StrongBox<Digest>> Hashes = [];
+
+    /// <summary>Of <see cref="ComputeHash"/>.</summary>
+    public Signature Signature { get; init; }
 
     /// <summary>As <see cref="ComputeHash"/>, but computed only once.</summary>
     public Digest Hash => Hashes.GetValue(this, job => new(job.ComputeHash())).Value;
 
-    public static SignedJob Sign(Digest study, CompiledJob job, string author, SiteKey key)
-    {
-        var unsigned = new SignedJob(study, job, author, default);
-        return unsigned with { Signature = key.Sign(unsigned.ComputeHash()) };
-    }
+    /// <summary>Whether all sums of the job have the same hospitals. All its attempts are direct then.</summary>
+    public bool HasFixedHospitals => NeedsAll || Outline.IsExact;
+
+    /// <summary>Whether rounds of training invite only a share of the hospitals.</summary>
+    public bool DrawsHospitals => !HasFixedHospitals && Job.Terms.Cohort.Fraction < 1;
+
+    /// <summary>The hospitals that a round needs, before its cohort is known.</summary>
+    public Quorum Quorum => new(Job.Terms.Cohort, Outline.SharedNoise);
+
+    /// <summary>The hospitals that a round with this cohort needs.</summary>
+    public Quorum ChooseQuorum(ImmutableArray<HospitalId> cohort) =>
+        HasFixedHospitals ? Quorum.NeedingAll(cohort) : Quorum;
+
+    public SignedJob SignedBy(SiteKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
     /// <summary>Names the job. It covers everything but the signature.</summary>
     public Digest ComputeHash()
     {
-        var writer = new CanonicalWriter("FA/job/v2").Digest(Study).Digest(Job.Hash).Text(Author);
-        return Job.Terms.WriteTo(writer).Seal();
+        var writer = new CanonicalWriter("FA/job/v3").Digest(Study).Digest(Job.Hash).Flag(NeedsAll).Text(Author);
+        return Outline.WriteTo(Job.Terms.WriteTo(writer)).Seal();
     }
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
-    public bool IsGenuine(Roster roster) => roster.FindPerson(Author) is { Role: Role.Researcher } author
-        && author.Key.Verifies(Hash, Signature);
+    public bool IsGenuine(Roster roster) =>
+        roster.FindPerson(Author) is { Role: Role.Researcher } author && author.Key.Verifies(Hash, Signature);
 }

@@ -3,30 +3,25 @@ using System.Text.Json;
 
 namespace FedActors.Runtime.Api;
 
-/// <summary>A committed round. It is also the reply to <c>rounds show</c>.</summary>
+/// <summary>A committed round. It is also the reply to <c>rounds show</c>. The hub leaves out what follows from the
+/// sum. A researcher's own program adds that from the hospitals' letters.</summary>
 public sealed record CommittedRound : HubReply
 {
+    public required string Job { get; init; }
+
     public required int Round { get; init; }
 
     public required int Attempt { get; init; }
 
-    /// <summary>The name of the analysis's step.</summary>
-    public required string Step { get; init; }
+    /// <summary>For a round that improves the model: its number among such rounds, from 1. Else 0.</summary>
+    public required int Iteration { get; init; }
+
+    /// <summary>Whether the hospitals dealt secret shares, so that the attempt could survive dropouts.</summary>
+    public required bool Guarded { get; init; }
 
     public required ImmutableArray<string> Included { get; init; }
 
     public required ImmutableArray<DroppedHospital> Dropped { get; init; }
-
-    /// <summary>Null if the loss is unknown, or if the caller may not read results.</summary>
-    public required double? Loss { get; init; }
-
-    /// <summary>The number of hospitals whose training failed.</summary>
-    public required int Failed { get; init; }
-
-    /// <summary>The hospitals' metrics by their keys. Each value is a number, or an interval of two numbers.</summary>
-    public required JsonElement? ByHospitals { get; init; }
-
-    public required long Records { get; init; }
 
     public required long BytesUp { get; init; }
 
@@ -34,5 +29,23 @@ public sealed record CommittedRound : HubReply
 
     public required double DurationMs { get; init; }
 
-    public required string WeightsSha256 { get; init; }
+    /// <summary>The name of the analysis's step. Null if the caller has no letter about this round. All further values
+    /// are unknown then too.</summary>
+    public string? Step { get; init; }
+
+    public double? Loss { get; init; }
+
+    /// <summary>The number of hospitals whose training failed.</summary>
+    public int Failed { get; init; }
+
+    /// <summary>The hospitals' metrics by their keys. Each value is a number, or an interval of two numbers.</summary>
+    public JsonElement? ByHospitals { get; init; }
+
+    /// <summary>The main one of these metrics in words, with the model that was tested.</summary>
+    public string? Tested { get; init; }
+
+    public long? Records { get; init; }
+
+    /// <summary>The hash of the model after the round; null if the job has none.</summary>
+    public string? WeightsSha256 { get; init; }
 }

@@ -21,7 +21,7 @@ public sealed record JobDetails : JobStatus
 
     public int FailedAttempts { get; init; }
 
-    /// <summary>The hash of the newest model; null before the first round.</summary>
+    /// <summary>The hash of the newest model. Null before the first round, and for all but researchers.</summary>
     public string? WeightsSha256 { get; init; }
 
     /// <summary>The round of training whose model the job keeps.</summary>

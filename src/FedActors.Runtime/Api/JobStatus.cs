@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 
@@ -41,6 +42,9 @@ public record JobStatus : HubReply
     public required double? SecondsPerRound { get; init; }
 
     public required string? PlanHash { get; init; }
+
+    /// <inheritdoc cref="SignedJob.NeedsAll"/>
+    public bool NeedsAll { get; init; }
 
     [JsonIgnore]
     public string Study => Name.Split('.')[0];

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
 
@@ -19,9 +20,10 @@ public static class ReplyJson
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { PutInheritedKeysFirst } },
         Converters =
         {
-            new Embedded<SignedStudy>(
-                study => JsonSerializer.SerializeToUtf8Bytes(study, StudyJson.Options),
-                bytes => JsonSerializer.Deserialize<SignedStudy>(bytes, StudyJson.Options)!),
+            EmbedAsStudy<SignedStudy>(),
+            EmbedAsStudy<SignedJob>(),
+            EmbedAsStudy<Letter>(),
+            EmbedAsStudy<ReleasedResult>(),
             new Embedded<SignatureFile>(file => file.ToBytes(), bytes => SignatureFile.Parse(bytes)),
             new Embedded<ExportedResult>(result => result.Json, bytes => new ExportedResult(bytes)),
         },
@@ -30,6 +32,10 @@ public static class ReplyJson
     /// <summary>The reply as <c>--json</c> prints it.</summary>
     public static JsonElement ToJson(this HubReply reply) =>
         JsonSerializer.SerializeToElement(reply, reply.GetType(), Options);
+
+    private static Embedded<T> EmbedAsStudy<T>() => new(
+        value => JsonSerializer.SerializeToUtf8Bytes(value, StudyJson.Options),
+        bytes => JsonSerializer.Deserialize<T>(bytes, StudyJson.Options) ?? throw new JsonException());
 
     private static void PutInheritedKeysFirst(JsonTypeInfo type)
     {

@@ -6,7 +6,7 @@ namespace FedActors.Runtime.Api;
 /// </summary>
 /// <param name="Committed">The number of all committed rounds.</param>
 /// <param name="Columns">At most <see cref="Width"/> attempts, oldest first.</param>
-/// <param name="Curves">Empty for a caller who may not read results.</param>
+/// <param name="Curves">The hub sends none. A researcher's own program adds them.</param>
 public sealed record RoundGrid(
     string Job, ImmutableArray<string> Hospitals, int Committed, ImmutableArray<RoundGrid.Column> Columns,
     ImmutableArray<RoundGrid.Curve> Curves) : HubReply

@@ -24,6 +24,10 @@ public record StudyStatus : HubReply
 
     public required ImmutableArray<Approval> Hospitals { get; init; }
 
+    /// <summary>Whether a job without noise must hold all hospitals in every sum. True until a hospital has answered.
+    /// </summary>
+    public bool NeedsAll { get; init; }
+
     /// <param name="Away">Whether the hospital is away or suspended. Its answer may then be old.</param>
     public sealed record Approval(string Hospital, string Answer, string? Reason, bool Away);
 

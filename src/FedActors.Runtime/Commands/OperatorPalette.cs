@@ -57,11 +57,17 @@ public static class OperatorPalette
         Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed round.",
             "job resume breast-tumour", [NameOfJob]),
         Query<ExportJob>("job", "export",
-            "Prints a job's result as JSON, without the model's weights. If the job has not ended, the result "
-                + "describes the newest committed model.",
+            "Prints a job's result as JSON, without the model's weights. A training that has failed or was aborted "
+                + "gives its newest model. Without noise, that job cannot be submitted again afterwards.",
             "job export breast-tumour",
             [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)])
                 .AsExport().For(Role.Researcher),
+        // The commands of a researcher use this one by themselves.
+        Query<ListLetters>("letters", "list", "Gets the hospitals' encrypted letters about a job.",
+            "letters list breast-tumour",
+            [NameOfJob, new("after", "N", "Only the letters about later rounds.", ArgumentKind.Number)])
+            .For(Role.Researcher),
+
         Query<ListRounds>("rounds", "list", "Lists a job's committed rounds and its failed attempts.",
             "rounds list --job breast-tumour", [Job]).For(Everybody),
         Query<ShowGrid>(
@@ -98,7 +104,7 @@ public static class OperatorPalette
             "Shows the privacy guarantee of each job. The amount that a hospital has spent is in the "
                 + "hospital's own ledger.",
             "privacy status", []),
-        Query<VerifyAudit>("audit", "verify", "Checks the jobs' journals and newest models for changes.",
+        Query<VerifyAudit>("audit", "verify", "Checks the jobs' journals and results for changes.",
             "audit verify --job breast-tumour",
             [
                 Job with { Description = "The name of the job. Default: all jobs." },

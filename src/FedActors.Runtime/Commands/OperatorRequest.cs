@@ -42,8 +42,11 @@ public abstract record OperatorRequest
 
     public sealed record ResumeJob(string Name) : OperatorRequest;
 
-    /// <param name="Signatures">Whether the answer is <see cref="Api.JobSignatures"/> instead of the result.</param>
+    /// <param name="Signatures">Whether the client shows <see cref="Api.JobSignatures"/> instead of the result.</param>
     public sealed record ExportJob(string Name, bool Signatures = false) : OperatorRequest;
+
+    /// <param name="After">The caller knows the rounds up to this one.</param>
+    public sealed record ListLetters(string Name, int After = 0) : OperatorRequest;
 
     public sealed record ListRounds(string? Job = null) : OperatorRequest;
 

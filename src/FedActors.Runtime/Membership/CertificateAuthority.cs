@@ -182,7 +182,10 @@ public sealed class CertificateAuthority
         var key = Certificates.ParseKey(request.Key);
         using var certificate = Certificates.NewLeaf(request.Name, key, role == Role.Hub, _root, now, lifetime);
         return new Member(request.Name, role, request.Key, certificate.NotAfter.ToUniversalTime(),
-            certificate.SerialNumber, Convert.ToBase64String(certificate.RawData));
+            certificate.SerialNumber, Convert.ToBase64String(certificate.RawData))
+        {
+            Reader = request.InvitationSignature is null ? State.List.Find(request.Name)?.Reader : request.Reader,
+        };
     }
 
     private void Save(OfficeState state)

@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
 
@@ -25,6 +27,9 @@ public sealed class IdentityFolder(string path)
     /// <summary>The member's private key.</summary>
     public string KeyFile => Path.Combine(path, "member.key");
 
+    /// <summary>A researcher's private key for progress and results: the seed of a <see cref="HybridKey"/>.</summary>
+    public string ReaderFile => Path.Combine(path, "reader.key");
+
     /// <summary>The newest <see cref="MembersFile"/> that the member has accepted.</summary>
     public string MembersPath => Path.Combine(path, MembersFile.UsualName);
 
@@ -35,7 +40,7 @@ public sealed class IdentityFolder(string path)
     public bool IsWaiting => File.Exists(InvitationPath);
 
     /// <summary>All files that the folder can have. The key comes last, because a node starts only with it.</summary>
-    public IEnumerable<string> Files => [OwnerPath, MembersPath, RequestFile, InvitationPath, KeyFile];
+    public IEnumerable<string> Files => [OwnerPath, MembersPath, RequestFile, InvitationPath, ReaderFile, KeyFile];
 
     private string InvitationPath => Path.Combine(path, "waiting.invite");
 
@@ -78,11 +83,35 @@ public sealed class IdentityFolder(string path)
             PrivateFile.Write(KeyFile, created);
         }
         using var key = PrivateFile.Read(KeyFile);
-        var request = JoinRequest.CreateFirst(invitation, key);
+        var reader = invitation.Role == Role.Researcher ? SignReaderKey() : null;
+        var request = JoinRequest.CreateFirst(invitation, key, reader);
         PrivateFile.WriteAllBytes(OwnerPath, MembershipJson.Write(owner), isFlushed: true);
         PrivateFile.WriteAllBytes(RequestFile, MembershipJson.Write(new[] { request }), isFlushed: false);
         PrivateFile.WriteAllBytes(InvitationPath, MembershipJson.Write(invitation), isFlushed: false);
         return request;
+    }
+
+    /// <summary>The key that opens a researcher's results.</summary>
+    /// <exception cref="FaultException">FA-7012: the file is missing or damaged.</exception>
+    public HybridKey ReadReaderKey()
+    {
+        byte[] seed = [];
+        try
+        {
+            seed = File.ReadAllBytes(ReaderFile);
+            return new HybridKey(seed);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new FaultException(new Fault(RuntimeFaults.IdentityUnreadable,
+                "The key that opens your results is missing or damaged.", ReaderFile,
+                "Restore the file. Or move the identity folder away, and join with a new invitation. You get your "
+                    + "results again once the data officers have approved your new key."));
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(seed);
+        }
     }
 
     /// <summary>Null if the member has no members file yet.</summary>
@@ -135,6 +164,18 @@ public sealed class IdentityFolder(string path)
         var own = $"{MembersPath}.{Guid.NewGuid():N}";
         PrivateFile.WriteAllBytes(own, file.Bytes, isFlushed: true);
         File.Move(own, MembersPath, overwrite: true);
+    }
+
+    private ReaderKey SignReaderKey()
+    {
+        if (!File.Exists(ReaderFile))
+        {
+            using var created = HybridKey.Draw(SecureRandomSource.Instance);
+            PrivateFile.WriteAllBytes(ReaderFile, created.Seed, isFlushed: true);
+        }
+        using var reader = ReadReaderKey();
+        using var signer = SiteKey.Own(PrivateFile.Read(KeyFile));
+        return ReaderKey.Sign(reader.Public, signer);
     }
 
     // A genuine file may replace a damaged one.

@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Membership;
@@ -17,21 +19,30 @@ namespace FedActors.Runtime.Membership;
 public sealed record JoinRequest(
     string Name, string Key, string Serial, string KeySignature, string? InvitationSignature)
 {
+    /// <summary>A researcher's key for results, as <see cref="ReaderKey.ToText"/> writes it. Null for other members,
+    /// and in a renewal.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Reader { get; init; }
+
     /// <summary>Makes the request of an invited member.</summary>
-    public static JoinRequest CreateFirst(InvitationFile invitation, ECDsa key)
+    public static JoinRequest CreateFirst(InvitationFile invitation, ECDsa key, ReaderKey? reader = null)
     {
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = invitation.LoadCertificate();
         using var oneTimeKey = certificate.GetECDsaPrivateKey()!;
         var fingerprint = Certificates.ComputeFingerprint(root);
-        var request = Create(invitation.Name, key, certificate.SerialNumber, fingerprint);
+        var request = Create(invitation.Name, key, certificate.SerialNumber, fingerprint, reader);
         return request with { InvitationSignature = request.Sign(oneTimeKey, fingerprint) };
     }
 
     /// <summary>Makes a request that only the member's own key signs, as for a renewal.</summary>
-    public static JoinRequest Create(string name, ECDsa key, string serial, Digest fingerprint)
+    public static JoinRequest Create(
+        string name, ECDsa key, string serial, Digest fingerprint, ReaderKey? reader = null)
     {
-        var request = new JoinRequest(name, Certificates.WriteKey(SitePublicKey.Of(key)), serial, "", null);
+        var request = new JoinRequest(name, Certificates.WriteKey(SitePublicKey.Of(key)), serial, "", null)
+        {
+            Reader = reader?.ToText(),
+        };
         return request with { KeySignature = request.Sign(key, fingerprint) };
     }
 
@@ -75,7 +86,8 @@ public sealed record JoinRequest(
     }
 
     private Digest Statement(Digest fingerprint) =>
-        new CanonicalWriter("FA/join/v1").Digest(fingerprint).Text(Name).Text(Key).Text(Serial).Seal();
+        new CanonicalWriter("FA/join/v2")
+        .Digest(fingerprint).Text(Name).Text(Key).Text(Serial).Text(Reader ?? "").Seal();
 
     private string Sign(ECDsa key, Digest fingerprint) =>
         Convert.ToHexStringLower(key.SignHash(Statement(fingerprint).ToBytes()));

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Runtime.Membership;
@@ -16,7 +17,7 @@ public sealed class MembersFile
     /// <summary>The file's name at the office and in an identity folder.</summary>
     public const string UsualName = "members.json";
 
-    private const string Schema = "fedactors.members/1";
+    private const string Schema = "fedactors.members/2";
 
     private readonly FrozenDictionary<string, Member> _members;
 
@@ -103,6 +104,10 @@ public sealed class MembersFile
         return List.Revoked.Any(revocation => revocation.Key == text);
     }
 
+    /// <summary>The keys of this member that the office has revoked or replaced.</summary>
+    public IEnumerable<SitePublicKey> ListFormerKeys(string name) =>
+        List.Revoked.Where(revoked => revoked.Name == name).Select(revoked => Certificates.ParseKey(revoked.Key));
+
     /// <summary>FA-7200 if the file has expired; else null.</summary>
     public Fault? CheckExpiry(DateTimeOffset now)
     {
@@ -127,7 +132,10 @@ public sealed class MembersFile
         var hospitals = list.Members.Where(member => member.Role == Role.Hospital)
             .Select(member => KeyValuePair.Create(new HospitalId(member.Name), Certificates.ParseKey(member.Key)));
         var people = list.Members.Where(member => member.Role is not (Role.Hub or Role.Hospital))
-            .Select(member => new Person(member.Name, member.Role, Certificates.ParseKey(member.Key)));
+            .Select(member => new Person(member.Name, member.Role, Certificates.ParseKey(member.Key))
+            {
+                Reader = member.Reader is null ? null : ReaderKey.Parse(member.Reader),
+            });
         return new Roster(Certificates.ParseKey(hub.Key), hospitals)
         {
             Version = list.Version,

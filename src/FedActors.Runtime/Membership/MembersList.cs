@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 
@@ -22,7 +23,7 @@ public sealed record MembersList(
     /// <summary>The hash of every field.</summary>
     public Digest Statement()
     {
-        using var writer = new CanonicalWriter("FA/members/v1");
+        using var writer = new CanonicalWriter("FA/members/v2");
         writer.Text(Federation).Int32(Version).Int64(Issued.UtcTicks).Int64(Expires.UtcTicks);
         writer.Int32(Hubs.Length);
         foreach (var hub in Hubs)
@@ -31,7 +32,7 @@ public sealed record MembersList(
         foreach (var member in Members)
         {
             writer.Text(member.Name).Int32((int)member.Role).Text(member.Key);
-            writer.Int64(member.Until.UtcTicks).Text(member.Serial).Text(member.Certificate);
+            writer.Int64(member.Until.UtcTicks).Text(member.Serial).Text(member.Certificate).Text(member.Reader ?? "");
         }
         writer.Int32(Revoked.Length);
         foreach (var revocation in Revoked)
@@ -49,7 +50,12 @@ public sealed record MembersList(
 /// <param name="Serial">The certificate's serial number.</param>
 /// <param name="Certificate">The newest X.509 certificate of the key, in Base64.</param>
 public sealed record Member(
-    string Name, Role Role, string Key, DateTimeOffset Until, string Serial, string Certificate);
+    string Name, Role Role, string Key, DateTimeOffset Until, string Serial, string Certificate)
+{
+    /// <inheritdoc cref="JoinRequest.Reader"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Reader { get; init; }
+}
 
 /// <summary>A key that was revoked or replaced. It may be stolen, so the office never admits it again.</summary>
 public sealed record Revocation(string Name, string Key, DateTimeOffset At);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -25,6 +26,10 @@ public static class StudyJson
             new JsonText<Digest>(digest => $"{digest}", text => new Digest(Convert.FromHexString(text))),
             new JsonText<Signature>(
                 one => Convert.ToHexStringLower(one.Span), text => new Signature(Convert.FromHexString(text))),
+            new JsonText<ByteString>(
+                bytes => Convert.ToBase64String(bytes.Span), text => ByteString.Own(Convert.FromBase64String(text))),
+            new JsonText<ImmutableArray<byte>>(
+                bytes => Convert.ToBase64String(bytes.AsSpan()), text => [.. Convert.FromBase64String(text)]),
             new JsonText<string>(text => text, text => text),
             new JsonText<HospitalId>(hospital => $"{hospital}", text => new HospitalId(text)),
         },

@@ -72,7 +72,7 @@ public sealed class Outbox(bool keepsLast, int limit)
     public void Close(long conversation)
     {
         _closed.Add(conversation);
-        _entries.RemoveAll(entry => entry.Conversation == conversation && entry.Message is RoundProtocol.RoundOffered);
+        _entries.RemoveAll(entry => entry.Conversation == conversation && entry.Message is RoundProtocol.Offered);
         Prune();
     }
 
@@ -91,7 +91,10 @@ public sealed class Outbox(bool keepsLast, int limit)
         for (var i = _entries.Count - 1; i >= 0; i--)
         {
             var entry = _entries[i];
-            var isQuestion = later.Add(entry.Conversation) && keepsLast && !_closed.Contains(entry.Conversation);
+            // A hospital asks again for what it lacks. Repeating it would repeat a download.
+            var isAnswer = entry.Message is RoundProtocol.Sums or RoundProtocol.StartSent;
+            var isQuestion = (!isAnswer || !entry.IsHeard) && later.Add(entry.Conversation)
+                && keepsLast && !_closed.Contains(entry.Conversation);
             if (entry.IsHeard && !isQuestion)
                 _entries.RemoveAt(i);
         }

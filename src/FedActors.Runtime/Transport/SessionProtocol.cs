@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Runtime.Transport;
@@ -135,6 +136,10 @@ public static class SessionProtocol
     /// <summary>Hub → hospital. There is no such session: the hub restarted, or something
     /// was lost on the way.</summary>
     public sealed record Broken(Digest Session) : IWireMessage;
+
+    /// <summary>Hub → hospital, within a conversation. Upload the <see cref="Payload"/> that your message has named.
+    /// </summary>
+    public sealed record FileWanted(Digest File) : IWireMessage;
 
     /// <summary>Hospital → hub. The first message of a session. Contains the hospital's nonce.</summary>
     public sealed record Attach(Digest Nonce) : IWireMessage;

@@ -22,6 +22,7 @@ public static class WireSchema
         Message<Mail>("mail/1", "Messages", "MembersVersion"),
         Message<Broken>("broken/1", "Session"),
         Message<NotLeading>("not-leading/1", "Leader"),
+        Message<FileWanted>("file-wanted/1", "File"),
         Message<Pulse>("pulse/1", "Heard"),
 
         .. ProtocolRecords.Lines,

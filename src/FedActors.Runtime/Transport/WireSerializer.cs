@@ -5,7 +5,7 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Messages;
 using FedActors.Runtime.Storage;
 using Google.Protobuf;
 
@@ -63,7 +63,7 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
     public static IReadOnlyList<SessionProtocol.Envelope> Seal(
         SessionEndpoint end, long conversation, IWireMessage message) =>
         end.Seal(conversation, ManifestOf(message),
-            message is SecureAggregationProtocol.FromCoordinator ? Encoded.GetValue(message, Write) : Write(message));
+            message is IRoundMessage and not IFromHospital ? Encoded.GetValue(message, Write) : Write(message));
 
     /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what
     /// the manifest says.</exception>

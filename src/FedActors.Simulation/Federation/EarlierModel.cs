@@ -1,19 +1,18 @@
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 
 /// <summary>
-/// A hub takes the model that a job starts from out of its own journal. A simulation takes it from another folder. So
-/// the job brings the weights itself, and this class shows the analysis the job as a hub would have completed it.
+/// A hospital takes the model that a job starts from out of its own files. A simulation takes it from another folder.
+/// So the job brings the weights itself, and this class shows the analysis the job as a hospital would complete it.
 /// </summary>
 internal sealed class EarlierModel(IAnalysis inner, string earlier) : ForwardingAnalysis(inner)
 {
     /// <summary>The job as it is submitted.</summary>
-    /// <param name="job">With the start that a hub would add.</param>
+    /// <param name="job">With the start that a hospital would add.</param>
     public static JobContext BringWeights(JobContext job)
     {
         if (job.Start.Weights is not { } weights)

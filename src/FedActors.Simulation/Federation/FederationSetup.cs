@@ -13,7 +13,7 @@ public sealed record FederationSetup
     /// </summary>
     public const int MostMasked = 32;
 
-    /// <summary>Builds the job's analysis, at the hub and at the hospitals.</summary>
+    /// <summary>Builds the job's analysis at the hospitals.</summary>
     public AnalysisFactory Analyses { get; init; } = AnalysisCatalog.BuiltIn.Create;
 
     public SimulationStorage Storage { get; init; } = SimulationStorage.InMemory;
@@ -24,7 +24,7 @@ public sealed record FederationSetup
     /// <summary>The weights that the job starts from; null if it names none.</summary>
     public GlobalModel? Start { get; init; }
 
-    /// <summary>Held-out patients on which the hub's side tests the models of a training; null for no test.</summary>
+    /// <summary>Held-out patients on which the simulation tests the models of a training; null for no test.</summary>
     public PatientTable? Judged { get; init; }
 
     /// <summary>Whether the hospitals mask and sign. Null: as <see cref="UsesMasks"/> says.</summary>

@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Federation;
 
-/// <summary>What the hub holds of a job that is done.</summary>
-/// <param name="Weights">As the hub stores them; no model if the job has none.</param>
+/// <summary>A simulated job that is done.</summary>
+/// <param name="Weights">As the last state holds them; no model if the job has none.</param>
 /// <param name="Rounds">All committed rounds, also those of an earlier run.</param>
 public sealed record FinishedJob(JobResult Result, GlobalModel Weights, ImmutableArray<RoundRecord> Rounds)
 {

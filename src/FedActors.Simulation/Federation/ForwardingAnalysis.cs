@@ -1,7 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Federation;
 
@@ -12,6 +11,8 @@ internal abstract class ForwardingAnalysis(IAnalysis inner) : IAnalysis
     public Disclosure Limits => inner.Limits;
 
     public IJobModel? Model => inner.Model;
+
+    public IHeir? Heir => inner.Heir;
 
     public IEnumerable<Fault> FindFaults(int hospitals) => inner.FindFaults(hospitals);
 

@@ -6,12 +6,11 @@ using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Federation;
 
 /// <summary>Tests the models of a training on held-out patients, which only a simulation may see. The metrics become a
-/// figure of the round. So the journal keeps them, and a resumed run still has them.</summary>
+/// figure of the round. So the job's history keeps them, and a resumed run still has them.</summary>
 internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) : ForwardingAnalysis(inner)
 {
     private const string Key = "heldOut";

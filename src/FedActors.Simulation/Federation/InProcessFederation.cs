@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using FedActors.Client.Faults;
-using FedActors.Core.Faults;
+using FedActors.Client.Sealed;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -15,6 +15,7 @@ using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 
@@ -28,18 +29,21 @@ public sealed class InProcessFederation : IAsyncDisposable
 {
     private const string MemoryJournal = "akka.persistence.journal.inmem";
 
-    // Masked vectors wait in files if all hospitals' copies of the model together are larger.
-    private const int LargeModelBytes = 1 << 19;
+    // Larger sums leave garbage that the collector would free only after several rounds.
+    private const int LargeSumBytes = 1 << 19;
 
     private readonly FederationSetup _setup;
     private readonly IReadOnlyDictionary<HospitalId, IHospitalData> _patients;
     private readonly SimulatedStudy _study;
     private readonly ThrowawayConsortium _consortium;
-    private readonly UnmaskedSums? _unmasked;
-    private readonly ModelCaches _models = new();
-    private readonly TaskCompletionSource<JobEnding> _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly bool _usesMasks;
+    private readonly SharedFolds _folds;
+    private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ActorSystem _system;
-    private readonly Dictionary<HospitalId, IActorRef> _agents;
+    private readonly Dictionary<HospitalId, IActorRef> _agents = [];
+    private readonly SimulatedHospitals _hospitals;
+    private IActorRef _follower = ActorRefs.Nobody;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
     private InProcessFederation(
@@ -49,15 +53,15 @@ public sealed class InProcessFederation : IAsyncDisposable
         _setup = setup with { Analyses = EarlierModel.Continue(context, setup.Analyses) };
         _patients = hospitals;
         ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
-        _study = new SimulatedStudy(WithLongDeadlines(context), roster);
-        _consortium = ThrowawayConsortium.Of(roster, _study.Researcher);
-        var usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
-        _unmasked = usesMasks ? null : new UnmaskedSums();
-
         var reader = new StudyReader(_setup.Analyses);
-        var run = reader.ReadJob(_study.Study, _study.Job.Job, "job").Run;
+        _study = new SimulatedStudy(WithLongDeadlines(context), roster, reader);
+        _consortium = ThrowawayConsortium.Of(roster, _study.Researcher);
+        _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
+        _folds = new SharedFolds(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
+        _hospitals = new SimulatedHospitals(_agents, _study, haveBooks: _usesMasks);
         _system = SimulationSystem.Create(setup.Storage.Hub);
-        _agents = roster.ToDictionary(hospital => hospital, hospital => StartHospital(hospital, run, reader));
+        foreach (var hospital in roster)
+            _agents[hospital] = StartHospital(hospital, reader);
     }
 
     /// <summary>Starts the hospitals. They wait for <see cref="RunAsync"/>.</summary>
@@ -86,27 +90,31 @@ public sealed class InProcessFederation : IAsyncDisposable
 
     /// <summary>Starts the hub, submits the job, and waits until it is done. The job continues from the end of the
     /// journal. Call this once.</summary>
-    /// <param name="watch">Receives the coordinator's reports, one at a time. The first is
-    /// <see cref="JobProtocol.JobStarted"/>, also if an earlier run has finished the job. It comes again after a failed
-    /// attempt.</param>
+    /// <param name="watch">Receives the news, one at a time.</param>
     /// <exception cref="FaultException">The journal holds another job, or the job cannot continue.</exception>
-    public async Task<FinishedJob> RunAsync(Action<JobProtocol.IJobMessage> watch, CancellationToken cancel)
+    public async Task<FinishedJob> RunAsync(Action<FederationNews> watch, CancellationToken cancel)
     {
         await using var cancellation = cancel.Register(() => _end.TrySetCanceled(cancel));
+        Action<FederationNews> collect = CollectGarbage;
+        _follower = _system.ActorOf(Props.Create<JobFollower>(watch + collect, _end), "follower");
         _scheduler = StartHub();
-        ImmutableArray<IActorRef> actors = [_scheduler, .. _agents.Values];
-        Action<JobProtocol.IJobMessage> collect = CollectGarbage;
-        var follower = _system.ActorOf(Props.Create<JobFollower>(actors, watch + collect, _end), "follower");
-        _scheduler.Tell(new SchedulerProtocol.Follow(), follower);
+        _follower.Tell(new JobFollower.WatchAll([_scheduler, .. _agents.Values]));
+        _scheduler.Tell(new SchedulerProtocol.Follow(), _follower);
 
-        var before = await FindJobAsync();
+        var wasDone = await FindJobAsync() is { Stage: JobStage.Done };
         await SubmitAsync();
-        if (before is { Stage: JobStage.Done })
-            return await FetchAsync(before, watch);
-        var (ended, finished, rounds) = await _end.Task;
-        if (finished is null)
-            throw new FaultException(_setup.Privacy.Explain(ended.Fault!));
-        return new FinishedJob(finished.Result, finished.State.Weights, rounds) { State = finished.State };
+        var fault = wasDone ? null : (await _end.Task).Fault;
+        var question = new SchedulerProtocol.Ask(_study.JobName, new JobProtocol.RecordsWanted());
+        var records = await AskAsync<JobProtocol.JobRecords>(question);
+        if (fault is not null && fault.Number != SumFaults.EndedBySum)
+            throw new FaultException(_setup.Privacy.Explain(Reveal(fault, records.Letters)));
+
+        var finished = await OpenAsync(records);
+
+        // No hospital has folded a sum, if the hub had the result already.
+        if (_folds.Newest is null)
+            watch(new FederationNews.Started(finished.Rounds));
+        return finished with { State = _folds.Newest?.State };
     }
 
     /// <summary>Also ends the hospitals' programs.</summary>
@@ -127,51 +135,53 @@ public sealed class InProcessFederation : IAsyncDisposable
         static TimeSpan Lengthen(TimeSpan time) => time > TimeSpan.FromDays(1) ? time : TimeSpan.FromDays(1);
     }
 
-    private IActorRef StartHospital(HospitalId hospital, AnalysisRun run, StudyReader reader)
+    private IActorRef StartHospital(HospitalId hospital, StudyReader reader)
     {
-        var isLarge = run.Model is { IsDecided: true } model && model.Bytes * _patients.Count > LargeModelBytes;
-        var spool = isLarge ? _setup.Storage.SpoolOf(hospital) : new MemorySpool();
-        var security = _consortium.SecurityOf(hospital, spool);
-        var site = new HospitalSite(hospital, _patients[hospital], security, _setup.Analyses)
+        var security = _consortium.SecurityOf(hospital);
+        var site = new HospitalSite(hospital, _patients[hospital], security, CreateAnalysis)
         {
-            Unmasked = _unmasked,
+            Store = _setup.Storage.Hospitals,
+            Folds = _folds,
             Privacy = _setup.Privacy.Of(hospital),
-            AllowsStart = start => start == run.NameStart(),
+            AllowsStart = start => start == _study.Run.NameStart(),
         };
-        if (_unmasked is null)
+        if (_usesMasks)
         {
             var book = _study.Approve(security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
-            site = site with { Studies = new SiteStudies(book, reader, TimeProvider.System) };
+            site = site with { Studies = new SiteStudies(book, reader, TimeProvider.System), Releases = _hospitals };
         }
-        return _system.ActorOf(HospitalAgent.Props(site, _models, MemoryJournal), $"hospital-{hospital.FileName}");
+        else
+        {
+            var permit = new Permit(_study.Study, _study.Job, Snapshot: default);
+            site = site with { FixedPermit = permit, Protect = () => new NoProtection() };
+        }
+        return _system.ActorOf(HospitalAgent.Props(site, MemoryJournal), $"hospital-{hospital.FileName}");
     }
 
     private IActorRef StartHub()
     {
         var blobs = _system.ActorOf(BlobStore.Props(_setup.Storage.Hub), "blobs");
-        var hospitals = new SimulatedHospitals(_agents, _study, haveBooks: _unmasked is null);
-        var hub = new HubServices(hospitals, blobs, _models, TimeProvider.System, _consortium.Hub, CreateAtHub)
+        var context = new HubContext(_hospitals, _consortium.Hub)
         {
             FirstPause = TimeSpan.Zero,
+            KeptSumBytes = 0,
+            HospitalsUseMasks = _usesMasks,
         };
-        if (_unmasked is { } sums)
-            hub = hub with { CreateAggregator = _ => sums.CreateAggregator() };
+        var hub = new HubServices(_hospitals, blobs, TimeProvider.System, context);
         return _system.ActorOf(JobScheduler.Props(hub), SimulationSystem.Scheduler);
     }
 
-    private IAnalysis CreateAtHub(JobContext job)
+    private IAnalysis CreateAnalysis(JobContext job)
     {
         var analysis = _setup.Analyses(job);
         if (_setup.Judged is { } patients)
             analysis = new HeldOutEvaluation(analysis, patients);
-        return _unmasked is null ? analysis : new UnmaskedAnalysis(analysis);
+        return _usesMasks ? analysis : new UnmaskedAnalysis(analysis);
     }
 
-    // A commit leaves some 30 bytes of garbage for each weight, in large arrays. The collector itself would free them
-    // only after several rounds.
-    private void CollectGarbage(JobProtocol.IJobMessage report)
+    private void CollectGarbage(FederationNews news)
     {
-        if (report is JobProtocol.RoundReported reported && reported.Record.BytesDown / _agents.Count > LargeModelBytes)
+        if (news is FederationNews.RoundEnded ended && ended.Round.BytesDown / _agents.Count > LargeSumBytes)
             GC.Collect(2, GCCollectionMode.Forced, blocking: true);
     }
 
@@ -193,20 +203,41 @@ public sealed class InProcessFederation : IAsyncDisposable
         return view.Jobs.Select(one => one.Job).FirstOrDefault(job => job.Name == _study.JobName);
     }
 
-    private async Task<FinishedJob> FetchAsync(ScheduledJob job, Action<JobProtocol.IJobMessage> watch)
+    private Fault Reveal(Fault fault, ImmutableArray<Letter> letters)
     {
-        var question = new SchedulerProtocol.Ask(job.Name, new JobProtocol.RecordsWanted());
-        var records = await AskAsync<JobProtocol.JobRecords>(question);
-        ImmutableArray<RoundRecord> rounds = [.. records.Committed.Select(UnmaskedAnalysis.AddBytes)];
-        watch(new JobProtocol.JobStarted(job.Name, rounds));
+        using var reader = SimulatedStudy.CreateReaderKey();
+        var box = new LetterBox(_study.Job.Hash);
+        box.Open(letters, reader, _consortium.Hub.Roster);
+        return box.Reveal(fault);
+    }
 
-        var stored = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.ResultWanted(job.Name));
-        var finished = new FinishedJob(JobResult.Parse(stored.Bytes.AsSpan()), GlobalModel.None, rounds);
-        if (job.Model is null)
-            return finished;
-        var model = await AskAsync<BlobProtocol.Found>(question with { Question = new JobProtocol.ModelWanted() });
-        var bytes = ImmutableCollectionsMarshal.AsArray(model.Bytes)!;
-        return finished with { Weights = GlobalModel.Unread(bytes, model.Name) };
+    // The researcher decrypts the result. It has never left this process, so she checks no signature.
+    private async Task<FinishedJob> OpenAsync(JobProtocol.JobRecords records)
+    {
+        var released = records.Result!;
+        var content = await LoadAsync(released.Result.Content);
+        using var reader = SimulatedStudy.CreateReaderKey();
+        released = released with { Result = released.Result with { Content = content } };
+        var opened = released.Open(_study.Researcher.Key.Hash, reader)!.Value;
+        using var key = opened.Key;
+        var outcome = JobOutcome.Parse(opened.Outcome)!;
+        if (outcome.Fault is { } fault)
+            throw new FaultException(fault);
+
+        var weights = _folds.Newest?.State.Weights ?? GlobalModel.None;
+        if (_folds.Newest is null
+            && ResultPart.Model.Decrypt(key, (await LoadAsync(released.Model)).Bytes) is { } bytes)
+            weights = GlobalModel.Unread(bytes, Digest.Of(bytes));
+        var rounds = outcome.Rounds.Zip(records.Committed, (round, known) => round.Complete(known));
+        return new FinishedJob(JobResult.Parse(outcome.Result), weights, [.. rounds]);
+    }
+
+    private async Task<Payload> LoadAsync(Payload payload)
+    {
+        if (payload.IsInMemory)
+            return payload;
+        var found = await AskAsync<BlobProtocol.Found>(new SchedulerProtocol.BlobWanted(payload.File!.Value));
+        return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
 
     // A scheduler that has stopped never answers.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using FedActors.Core.Steps;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
@@ -7,63 +8,87 @@ using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Federation;
 
-/// <summary>Receives the scheduler's news of the simulated job, and notices when an actor stops. Parent: the run.
-/// Children: none.</summary>
+/// <summary>Joins the hub's news of the simulated job with the hospitals' records of its rounds. It also notices when
+/// an actor stops. Parent: the run. Children: none.</summary>
 internal sealed class JobFollower : ReceiveActor
 {
-    private readonly TaskCompletionSource<JobEnding> _end;
-    private readonly List<RoundRecord> _rounds = [];
-    private JobProtocol.JobFinished? _finished;
+    /// <summary>Run → follower. The job cannot go on without one of these actors.</summary>
+    public sealed record WatchAll(ImmutableArray<IActorRef> Actors);
 
-    /// <param name="actors">The job cannot go on without one of them.</param>
-    /// <param name="watch">Receives the coordinator's reports, one at a time.</param>
+    private readonly Action<FederationNews> _watch;
+    private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end;
+    private readonly List<CommittedSum> _committed = [];
+    private ImmutableList<RoundRecord> _folded = [];
+    private int? _committedBefore;
+    private int? _told;                                                         // null before the first news
+
+    /// <param name="watch">Receives the news, one at a time.</param>
     /// <param name="end">Fails if the job cannot go on.</param>
-    public JobFollower(
-        ImmutableArray<IActorRef> actors, Action<JobProtocol.IJobMessage> watch, TaskCompletionSource<JobEnding> end)
+    public JobFollower(Action<FederationNews> watch, TaskCompletionSource<SchedulerEvent.JobEnded> end)
     {
+        _watch = watch;
         _end = end;
-        Receive<JobProtocol.IJobMessage>(report => watch(Follow(report)));
-        Receive<SchedulerEvent.JobEnded>(ended => end.TrySetResult(new JobEnding(ended, _finished, [.. _rounds])));
+        Receive<WatchAll>(all =>
+        {
+            foreach (var actor in all.Actors)
+                Context.Watch(actor);
+        });
+        Receive<JobProtocol.IJobMessage>(Follow);
+        Receive<JobHistory>(history =>
+        {
+            _folded = history.Rounds;
+            TellRounds();
+        });
+        Receive<SchedulerEvent.JobEnded>(ended => end.TrySetResult(ended));
+
         // A hub waits for its database. A person who simulates wants to hear of the trouble.
-        Receive<SchedulerProtocol.Stalled>(stalled => Fail(LoseJournal(stalled.Reason)));
+        Receive<SchedulerProtocol.Stalled>(stalled => LoseJournal(stalled.Reason));
         Receive<Terminated>(stopped =>
-            Fail(LoseJournal($"The {stopped.ActorRef.Path.Name} stopped: its journal cannot be read or written.")));
-        foreach (var actor in actors)
-            Context.Watch(actor);
+            LoseJournal($"The {stopped.ActorRef.Path.Name} stopped: its journal cannot be read or written."));
     }
 
     // Without this, an error in the caller's code would leave the run waiting forever.
     protected override void PreRestart(Exception reason, object message) => _end.TrySetException(reason);
 
-    private static Fault LoseJournal(string what) => new(FileFaults.JournalFailed, what, "",
-        "See that the folder is writable, has room, and that no other program holds state.db; then run the same "
-            + "command again.");
-
-    private JobProtocol.IJobMessage Follow(JobProtocol.IJobMessage report)
+    private void Follow(JobProtocol.IJobMessage report)
     {
         switch (report)
         {
             // After a failed attempt, the job starts again with all its rounds.
             case JobProtocol.JobStarted started:
-                _rounds.Clear();
-                _rounds.AddRange(started.Committed.Select(UnmaskedAnalysis.AddBytes));
-                return started with { Committed = [.. _rounds] };
+                _committedBefore ??= started.Committed.Length;
+                _committed.Clear();
+                _committed.AddRange(started.Committed);
+                break;
             case JobProtocol.RoundReported reported:
-                _rounds.Add(UnmaskedAnalysis.AddBytes(reported.Record));
-                return reported with { Record = _rounds[^1] };
-            case JobProtocol.JobFinished finished:
-                _finished = finished;
+                _committed.Add(reported.Record);
+                break;
+            case JobProtocol.AttemptReported attempt:
+                _watch(new FederationNews.AttemptFailed(attempt.Id, attempt.Number, attempt.Reason));
                 break;
             case JobProtocol.JobFailed failed when failed.Fault.Number == FileFaults.JournalFailed:
-                Fail(LoseJournal(failed.Fault.What));
+                LoseJournal(failed.Fault.What);
                 break;
         }
-        return report;
+        TellRounds();
     }
 
-    private void Fail(Fault fault) => _end.TrySetException(new FaultException(fault));
-}
+    private void TellRounds()
+    {
+        var known = Math.Min(_committed.Count, _folded.Count);
+        if (_told is null && known >= _committedBefore)
+        {
+            _told = _committedBefore;
+            _watch(new FederationNews.Started([.. Enumerable.Range(0, _told.Value).Select(Describe)]));
+        }
+        for (; _told < known; _told++)
+            _watch(new FederationNews.RoundEnded(Describe(_told.Value)));
+    }
 
-/// <param name="Finished">Null unless the job is done.</param>
-internal sealed record JobEnding(
-    SchedulerEvent.JobEnded Ended, JobProtocol.JobFinished? Finished, ImmutableArray<RoundRecord> Rounds);
+    private RoundRecord Describe(int index) => _folded[index].Complete(_committed[index]);
+
+    private void LoseJournal(string what) => _end.TrySetException(new FaultException(new Fault(
+        FileFaults.JournalFailed, what, "",
+        "See that the folder is writable, has room, and that no other program holds state.db; then run the same "
+            + "command again.")));
+}

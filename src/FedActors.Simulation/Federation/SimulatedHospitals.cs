@@ -1,5 +1,6 @@
-using Akka.Actor;
 using System.Collections.Immutable;
+using Akka.Actor;
+using FedActors.Hospital.Agent;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -7,17 +8,24 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 
-/// <summary>The hub's way to hospitals in its own process. They never go away.</summary>
+/// <summary>The hub's way to hospitals in its own process. They never go away. They keep no release record, so after a
+/// restart they believe the hub about the job's last round.</summary>
 /// <param name="haveBooks">False if the hospitals keep no studies. The directory then approves for them.</param>
 internal sealed class SimulatedHospitals(
-    IReadOnlyDictionary<HospitalId, IActorRef> agents, SimulatedStudy study, bool haveBooks) : IHospitalDirectory
+    IReadOnlyDictionary<HospitalId, IActorRef> agents, SimulatedStudy study, bool haveBooks)
+    : IHospitalDirectory, IReleaseRecord
 {
-    public ImmutableArray<HospitalId> Members { get; } = [.. agents.Keys.Order()];
+    private volatile int _committed;
+
+    public ImmutableArray<HospitalId> Members => study.Study.Plan.Hospitals;
 
     public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
     {
         if (!agents.TryGetValue(hospital, out var agent))
             return false;
+        if (message is EpochProtocol.HelloWanted greeting)
+            _committed = greeting.Id.Round - 1;
+
         // The journal holds another run, and the hub would continue it on these patients.
         if (message is StudyProtocol.AnswersWanted asked && !asked.Requests.All(study.Holds))
             return true;
@@ -27,6 +35,12 @@ internal sealed class SimulatedHospitals(
             agent.Tell(message, sender);
         return true;
     }
+
+    public void Check() { }
+
+    public Digest Append(ReleaseEntry entry) => default;
+
+    public LastRelease FindLast(string job) => new(_committed, State: null, Vectors: 0);
 
     private static StudyProtocol.Answered Approve(HospitalId hospital, StudyProtocol.AnswersWanted wanted)
     {

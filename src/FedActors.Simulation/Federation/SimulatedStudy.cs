@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 
@@ -23,7 +25,7 @@ internal sealed class SimulatedStudy
 
     /// <param name="job">Outside any study.</param>
     /// <param name="hospitals">Sorted.</param>
-    public SimulatedStudy(JobContext job, ImmutableArray<HospitalId> hospitals)
+    public SimulatedStudy(JobContext job, ImmutableArray<HospitalId> hospitals, StudyReader reader)
     {
         if (job.Settings.Dataset.Length == 0)
             job = job with { Settings = job.Settings with { Dataset = UsualDataset } };
@@ -32,11 +34,13 @@ internal sealed class SimulatedStudy
         var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
             [Author], hospitals, job.Settings.Dataset, Columns: ["*"], Jobs: [], job.HasNoise ? AnyBudget : null);
 
-        // The journal holds the signatures, so the key must be the same after a restart. It protects nothing.
+        // The journal holds the signatures, so the keys must be the same after a restart. They protect nothing.
         using var key = SiteKey.Create(new FixedBytes(), isSimulated: true);
-        Researcher = new Person(Author, Role.Researcher, key.Public);
+        using var readerKey = CreateReaderKey();
+        Researcher = new Person(Author, Role.Researcher, key.Public) { Reader = ReaderKey.Sign(readerKey.Public, key) };
         Study = SignedStudy.Sign(federation: default, plan, Author, key);
-        Job = SignedJob.Sign(Study.Hash, compiled, Author, key);
+        Run = reader.ReadJob(Study, compiled, "job").Run;
+        Job = new SignedJob(Study.Hash, compiled, Run.Outline, NeedsAll: false, Author).SignedBy(key);
     }
 
     public Person Researcher { get; }
@@ -45,8 +49,13 @@ internal sealed class SimulatedStudy
 
     public SignedJob Job { get; }
 
+    public AnalysisRun Run { get; }
+
     /// <summary>The name by which the hub and the hospitals know the job.</summary>
     public string JobName => Job.Job.Terms.FullName;
+
+    /// <summary>The private key that opens the researcher's results.</summary>
+    public static HybridKey CreateReaderKey() => HybridKey.Draw(new FixedBytes());
 
     /// <summary>Whether this is the hash of the study or of its job.</summary>
     public bool Holds(Digest request) => request == Study.Hash || request == Job.Hash;

@@ -3,7 +3,6 @@ using FedActors.Hospital.Agent;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Federation;
 
@@ -14,7 +13,6 @@ namespace FedActors.Simulation.Federation;
 public sealed class ThrowawayConsortium
 {
     private readonly ImmutableDictionary<HospitalId, SiteKey> _keys;
-    private readonly SharedAgreements _agreements = new();
 
     private ThrowawayConsortium(ImmutableDictionary<HospitalId, SiteKey> keys, HubIdentity hub)
     {
@@ -33,8 +31,8 @@ public sealed class ThrowawayConsortium
         return new ThrowawayConsortium(keys, new HubIdentity(hub, roster));
     }
 
-    public SiteSecurity SecurityOf(HospitalId hospital, ISpool spool) =>
-        new(_keys[hospital], Hub.Roster, new MaskingPolicy(), SecureRandomSource.Instance, spool, _agreements);
+    public SiteSecurity SecurityOf(HospitalId hospital) =>
+        new(_keys[hospital], Hub.Roster, SecureRandomSource.Instance);
 
     private static SiteKey CreateKey() => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true);
 }

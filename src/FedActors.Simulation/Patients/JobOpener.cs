@@ -7,7 +7,6 @@ using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
-using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;

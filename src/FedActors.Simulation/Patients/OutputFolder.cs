@@ -1,6 +1,7 @@
 using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Data.Faults;
+using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
@@ -12,7 +13,7 @@ namespace FedActors.Simulation.Patients;
 /// journal.</summary>
 public sealed class OutputFolder : IDisposable
 {
-    private static readonly string[] WorkFolders = ["spool", "trainers"];
+    private static readonly string[] WorkFolders = [JobFolder.Name, "trainers"];
 
     private readonly FileStream _lock;
 

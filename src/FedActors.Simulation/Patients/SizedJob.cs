@@ -1,5 +1,4 @@
 using FedActors.Analyses.Training;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Faults;

@@ -19,6 +19,9 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     private const string PolicyName = "policy.conf";
     private const string LedgerName = "patients.ledger";
 
+    /// <summary>The address of the proxy between the hospital and the hub; null for none.</summary>
+    public string? Proxy { get; init; }
+
     /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
     /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
     public string Write(TimeProvider clock)
@@ -30,7 +33,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
         var settings = new JsonObject
         {
-            ["proxy"] = new JsonObject { ["address"] = "none" },
+            ["proxy"] = new JsonObject { ["address"] = Proxy ?? "none" },
             ["privacy"] = new JsonObject { ["policy"] = PolicyName, ["ledger"] = LedgerName },
             ["datasets"] = new JsonObject
             {

@@ -40,6 +40,7 @@ public sealed class Rehearsal : IAsyncDisposable
     private readonly ConcurrentDictionary<string, bool> _shownWarnings = [];
     private readonly SortedDictionary<string, string> _dropouts = new(StringComparer.Ordinal);
     private readonly HashSet<string> _shownRounds = [];
+    private readonly Dictionary<(string Job, int Round), double> _roundSeconds = [];
     private readonly Lock _starting = new();
     private bool _restartsNodes;
     private bool _showsWarnings = true;
@@ -58,6 +59,12 @@ public sealed class Rehearsal : IAsyncDisposable
             Path.Combine(folder, RehearsalFolder.Nodes), port, progress.Clock);
         _federation.Logged += OnLogged;
     }
+
+    /// <inheritdoc cref="HospitalSetup.Proxy"/>
+    public string? Proxy { get; init; }
+
+    /// <summary>The office and the processes, for a benchmark that measures them.</summary>
+    public LocalFederation Federation => _federation;
 
     private string Endpoint => $"127.0.0.1:{_managementPort}";
 
@@ -179,6 +186,8 @@ public sealed class Rehearsal : IAsyncDisposable
         {
             Tested = single is null ? null : FinalTest.Describe(single),
             ModelSha256 = single?.ModelSha256,
+            Rounds = _roundSeconds.Count,
+            MedianRoundSeconds = _roundSeconds.Values.Order().ElementAtOrDefault(_roundSeconds.Count / 2),
         };
     }
 
@@ -218,7 +227,8 @@ public sealed class Rehearsal : IAsyncDisposable
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
         var files = _study.Setup.Hospitals.ToDictionary(
             hospital => hospital.Site,
-            hospital => new HospitalSetup(_study.Setup, hospital, _federation).Write(_progress.Clock));
+            hospital =>
+                new HospitalSetup(_study.Setup, hospital, _federation) { Proxy = Proxy }.Write(_progress.Clock));
         // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
         // A few nodes start at a time. Otherwise they would keep the hub from answering.
@@ -333,6 +343,7 @@ public sealed class Rehearsal : IAsyncDisposable
                     Researcher.RequireDone(end);
                     break;
                 case CommittedRound round:
+                    _roundSeconds[(job, round.Round)] = round.DurationMs / 1000;
                     ShowAttempt(job, reply.Text, round.Round, round.Dropped);
                     break;
                 case FailedAttempt attempt:

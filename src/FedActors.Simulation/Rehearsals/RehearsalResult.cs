@@ -22,5 +22,11 @@ public sealed record RehearsalResult(
     /// <summary>As in <c>result.json</c>; null for a statistics job.</summary>
     public string? ModelSha256 { get; init; }
 
+    /// <summary>The committed rounds of all steps and jobs.</summary>
+    public int Rounds { get; init; }
+
+    /// <summary>From one offer to the next, as the hub has measured it.</summary>
+    public double MedianRoundSeconds { get; init; }
+
     public sealed record Process(string Name, int Pid, string Log);
 }

@@ -71,7 +71,7 @@ public sealed class RehearsedJob
         var job = new RehearsedJob(opened, opened.Trains ? new TrainingSetup(opened, options).Complete() : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);
-        // The hub makes the same check. Here it takes no time, and its faults name the user's file.
+        // The researcher's program makes the same check. Here it takes no time, and its faults name the user's file.
         if (job.Opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
             throw new FaultException(faults);
         return job;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Training;
 using FedActors.Client.Results;
-using FedActors.Hub.Faults;
-using FedActors.Hub.Jobs;
-using FedActors.Protocol.Messages;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Runtime.Hocon;
+using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Runs;
@@ -16,7 +16,6 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
     private readonly ResultFolder _results = new(folder.Path);
     private readonly List<RoundLine> _lines = [];
     private long _releases;
-    private bool _hasStarted;
 
     /// <summary>All committed rounds of training, also those of an earlier run.</summary>
     public IReadOnlyList<RoundLine> Lines => _lines;
@@ -27,21 +26,21 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
     /// <summary>The notes that the user has got before round 1.</summary>
     public HashSet<string> Told { get; } = [.. job.Notes];
 
-    public void Follow(JobProtocol.IJobMessage report)
+    public void Follow(FederationNews news)
     {
-        switch (report)
+        switch (news)
         {
-            case JobProtocol.JobStarted started when !_hasStarted:
-                Start(RoundRecord.ListIterations(started.Committed));
+            case FederationNews.Started started:
+                Start(RoundRecord.ListIterations(started.Rounds));
                 break;
-            case JobProtocol.RoundReported { Record.Iteration: > 0 } reported:
-                Add(RoundRecord.ListIterations([reported.Record])[0]);
+            case FederationNews.RoundEnded { Round.Iteration: > 0 } ended:
+                Add(RoundRecord.ListIterations([ended.Round])[0]);
                 break;
             // Each start of a simulation has new keys.
-            case JobProtocol.AttemptReported attempt when attempt.Number == HubFaults.MembersChanged:
+            case FederationNews.AttemptFailed attempt when attempt.Number == SumFaults.SecaggSecretsLost:
                 observer.Note($"Round {attempt.Id.Round} was interrupted, so it begins again.");
                 break;
-            case JobProtocol.AttemptReported attempt:
+            case FederationNews.AttemptFailed attempt:
                 observer.Note($"{attempt.Number.Code()}: round {attempt.Id.Round}, attempt {attempt.Id.Attempt} "
                     + $"ended without a sum: {attempt.Reason}");
                 break;
@@ -51,7 +50,6 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
     private void Start(ImmutableArray<RoundRecord> committed)
     {
         var plan = job.Plan;
-        _hasStarted = true;
         CommittedBefore = committed.Length;
         folder.WriteDictionary(job.Run.Job.Dictionary);
         _lines.AddRange(committed.Select(Describe));

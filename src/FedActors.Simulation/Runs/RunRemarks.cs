@@ -26,7 +26,7 @@ public static class RunRemarks
             : $"Took part: {participation.IncludedEveryRound:#,0} of {summary.Hospitals:#,0} hospitals in every round; "
                 + $"{NameMissing(outcome)}.";
         yield return summary.SecureAggregation.Enabled
-            ? "Secure aggregation: on. The coordinator could read only sums of at least "
+            ? "Secure aggregation: on. The hub could read nothing. Hospitals could read only sums of at least "
                 + $"{summary.SecureAggregation.Threshold:#,0} hospitals."
             : "Secure aggregation: left out in this simulation. Real nodes always mask their updates.";
         foreach (var line in ExplainPrivacy(summary.Privacy))

@@ -11,7 +11,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;

@@ -1,6 +1,7 @@
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Tests.Trainers;
 
@@ -36,8 +37,11 @@ public class ModelRulesTests
         var job = Plans.Small(features: 1);
         var scaled = job with { Train = job.Train with { Inputs = [job.Train.Inputs[0] with { Scale = 12 }] } };
 
-        Assert.That(job.Bind().CanStartFrom(Job));
-        Assert.That(scaled.Bind().CanStartFrom(Job), Is.False);
+        var earlier =
+            new JobResult("earlier", "train", []) { Model = ModelJson.Describe(Job.Model), WeightsSha256 = "any" };
+
+        Assert.That(job.Bind().Inherit(earlier), Is.Not.Null);
+        Assert.That(scaled.Bind().Inherit(earlier), Is.Null);
         Assert.That(scaled.Bind().Identify(default), Is.Not.EqualTo(Job.Identify(default)));
         Assert.That(scaled.Bind().Hash, Is.Not.EqualTo(Job.Hash));
     }

@@ -10,7 +10,6 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Analyses.Tests.Training;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Analyses.Tests.Training;

@@ -1,5 +1,6 @@
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

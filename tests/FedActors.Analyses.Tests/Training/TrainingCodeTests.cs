@@ -19,10 +19,10 @@ public sealed class TrainingCodeTests
         var job = Of(privacy).WithSums(sums => sums with { RingBits = ringBits });
         var round = PlanRound(job, hospitals: 7);
 
-        var spec = PlanSession(round);
+        var shape = Describe(round);
 
-        Assert.That(spec.Fault(), Is.Null);
-        Assert.That((spec.Ring.WordBits, spec.Ring.Coordinates), Is.EqualTo((ringBits, round.Code.Words)));
+        Assert.That(round.Overflows(), Is.False);
+        Assert.That((shape.WordBits, shape.Words), Is.EqualTo((ringBits, round.Code.Words)));
     }
 
     /// <summary>
@@ -37,10 +37,10 @@ public sealed class TrainingCodeTests
     {
         var job = Of(new PrivacyPlan(mode, Epsilon: 2, MinimumSurvivors: survivors, MinimumSurvivorShare: share));
 
-        var spec = PlanSession(PlanRound(job, hospitals: 10));
+        var shape = Describe(PlanRound(job, hospitals: 10));
 
         Assert.That(Thresholds.For(10).MinSurvivors, Is.EqualTo(7), "the protocol alone asks for fewer");
-        Assert.That(spec.Thresholds.MinSurvivors, Is.EqualTo(least));
+        Assert.That(shape.Thresholds.MinSurvivors, Is.EqualTo(least));
     }
 
     [Test]
@@ -48,7 +48,7 @@ public sealed class TrainingCodeTests
     {
         Assert.That(SessionOf(5), Is.Not.EqualTo(SessionOf(20)));
 
-        static Digest SessionOf(int rounds) => PlanSession(PlanRound(Plans.Small(rounds), hospitals: 3)).SessionId();
+        static Digest SessionOf(int rounds) => Describe(PlanRound(Plans.Small(rounds), hospitals: 3)).Plan;
     }
 
     private static SmallJob Of(PrivacyPlan privacy) => Plans.Small(rounds: 20, patients: 1000).With(privacy)
@@ -61,6 +61,5 @@ public sealed class TrainingCodeTests
         return run.PlanRound(run.Start(GlobalModel.None), MadeUpStudy.NameHospitals(hospitals).Sort());
     }
 
-    private static RoundSpec PlanSession(RoundTask round) =>
-        round.Shape.PlanSession(round.Run.Compiled, new RoundId("job", 1, 1), default, default, round.Cohort, default);
+    private static SumShape Describe(RoundTask round) => JobHistory.Begin(round.Run, GlobalModel.None).Describe(round);
 }

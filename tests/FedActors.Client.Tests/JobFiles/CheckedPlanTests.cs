@@ -3,8 +3,6 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -93,8 +91,6 @@ public sealed class CheckedPlanTests
         }
         var training = AnalysisRun.Open(run.Compiled, Plans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));
-        var spec = first.Shape.PlanSession(
-            run.Compiled, new RoundId("x", 1, 1), first.State.Hash, Digest.Of([]), first.Cohort, Digest.Of([2]));
-        Assert.That(spec.Fault()?.Sentence, Is.Null);
+        Assert.That(first.Overflows(), Is.False);
     }
 }

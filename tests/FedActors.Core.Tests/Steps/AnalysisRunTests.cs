@@ -114,8 +114,8 @@ public sealed class AnalysisRunTests
         var patient = usual with { Terms = usual.Terms with { PhaseDeadline = TimeSpan.FromHours(1) } };
 
         Assert.That(patient.Hash, Is.EqualTo(usual.Hash));
-        Assert.That(new SignedJob(default, patient, "ada", default).Hash,
-            Is.Not.EqualTo(new SignedJob(default, usual, "ada", default).Hash));
+        Assert.That(MadeUpStudy.Wrap(patient).Hash,
+            Is.Not.EqualTo(MadeUpStudy.Wrap(usual).Hash));
     }
 
     private static void AssertMismatch(Action code) =>

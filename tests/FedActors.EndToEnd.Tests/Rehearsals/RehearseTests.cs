@@ -123,6 +123,7 @@ public sealed class RehearseTests
 
     [Test]
     [Category(Needs.Programs)]
+    [NonParallelizable]
     public void A_network_of_eleven_million_weights_is_downloaded_once_and_exported_in_its_own_number_type()
     {
         const int Weights = 11_000_000;
@@ -153,12 +154,10 @@ public sealed class RehearseTests
             Is.All.LessThan(100_000));
         var finished = progress.Split('\n').Where(line => line.EndsWith("44 of 44 MB", StringComparison.Ordinal));
         string[] transfers =
-        [
-            "Uploading the start weights", "Downloading the model", "Uploading the update", "Downloading the sum",
-            "Downloading the trained model",
-        ];
+            ["Uploading the start weights", "Uploading a file", "Downloading a file", "Downloading the trained model"];
+        // Three hospitals get the start weights and two sums, and send two updates. One of them sends the model.
         Assert.That(transfers.Select(name => finished.Count(line => line.Contains(name, StringComparison.Ordinal))),
-            Is.EqualTo([1, 3, 6, 6, 1]), progress);
+            Is.EqualTo([1, 7, 9, 1]), progress);
         var database = Directory.GetFiles(job.PathOf("out", "nodes", "hub"), "state.db*", SearchOption.AllDirectories);
         Assert.That(database.Sum(file => new FileInfo(file).Length), Is.InRange(numbers.Length, 1.2 * numbers.Length));
     }
@@ -247,7 +246,7 @@ public sealed class RehearseTests
 
         var (exitCode, output, error) = rehearsal.Wait();
         Assert.That(exitCode, Is.Zero, error);
-        Assert.That(shown, Does.Contain($"Newest model: {JsonNode.Parse(output)!["weightsSha256"]!}"));
+        Assert.That(shown, Does.Contain("trial: done").And.Not.Contain($"{JsonNode.Parse(output)!["weightsSha256"]!}"));
         Assert.That(ListProcesses(job), Is.Empty);
     }
 

@@ -33,8 +33,6 @@ public sealed class DatabaseOutageTests
         await Task.Delay(TimeSpan.FromMinutes(1));
         server.Restart();
 
-        await federation.WhoSaysAsync(
-            $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
-        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
+        await federation.EndsAsUndisturbedAsync(Rounds, "hub");
     }
 }

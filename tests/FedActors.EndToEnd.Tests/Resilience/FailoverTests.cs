@@ -36,7 +36,7 @@ public sealed class FailoverTests : IAsyncDisposable
         TestContext.Progress.WriteLine(
             $"A killed leader was replaced: the next round was committed after {lost.Elapsed.TotalSeconds:F1} s.");
 
-        await EndsAsUndisturbedAsync(others);
+        await _federation.EndsAsUndisturbedAsync(_rounds, others);
     }
 
     [Test]
@@ -66,7 +66,7 @@ public sealed class FailoverTests : IAsyncDisposable
             await _federation.WhoSaysAsync(ProcessFederation.IsUp, node);
         }
 
-        await EndsAsUndisturbedAsync(_federation.Hubs);
+        await _federation.EndsAsUndisturbedAsync(_rounds, _federation.Hubs);
     }
 
     // Starts all nodes and waits until a round is committed.
@@ -89,14 +89,5 @@ public sealed class FailoverTests : IAsyncDisposable
             """, "patience = 10s, management.port = off",
             // Hospitals keep the default settings, which these tests measure.
             hospital: "");
-    }
-
-    private async Task EndsAsUndisturbedAsync(params string[] nodes)
-    {
-        var end = $"is done after {_rounds} rounds: its model is {await _federation.SimulateAsync()}";
-        // The job may have ended before a node restarted.
-        if (!_federation.WasSaid(end))
-            await _federation.WhoSaysAsync(end, nodes);
-        Assert.That(_federation.CountTrainingCommits(), Is.EqualTo(_rounds));
     }
 }

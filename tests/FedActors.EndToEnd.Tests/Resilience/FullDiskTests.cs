@@ -40,9 +40,7 @@ public sealed class FullDiskTests
         }
         disk.MakeRoom();
 
-        await federation.WhoSaysAsync(
-            $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
-        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
+        await federation.EndsAsUndisturbedAsync(Rounds, "hub");
     }
 
     /// <summary>An in-memory file system. Only root can mount it, so the test is skipped for other users.</summary>

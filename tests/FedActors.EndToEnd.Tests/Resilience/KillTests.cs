@@ -4,6 +4,8 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Records;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
@@ -19,7 +21,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 public sealed class KillTests : IAsyncDisposable
 {
     // The job must outlast the signal of a busy test process.
-    private const int Rounds = 60;
+    private const int Rounds = 150;
     private const string Berlin = "berlin";
 
     private readonly ProcessFederation _federation = new();
@@ -36,9 +38,22 @@ public sealed class KillTests : IAsyncDisposable
         Assert.That(_federation.Count("round-committed/1"), Is.InRange(3, Rounds - 1));
         _federation.Start("hub");
 
-        await _federation.WhoSaysAsync($"Job study.small is done after {Rounds} rounds", "hub");
-        Assert.That(_federation.ResultOf("small"), Is.EqualTo(await _federation.SimulateAsync()));
-        Assert.That(_federation.CountTrainingCommits(), Is.EqualTo(Rounds));
+        await _federation.EndsAsUndisturbedAsync(Rounds, "hub");
+    }
+
+    [TestCase(Berlin)]
+    [TestCase("hub berlin madrid paris")]
+    public async Task Killed_nodes_end_with_the_model_of_an_undisturbed_run(string nodes)
+    {
+        Write(Rounds);
+        await StartAndWaitForAsync("Round 3 is committed");
+
+        foreach (var node in nodes.Split(' '))
+            await KillAsync(node);
+        Assert.That(_federation.Count("round-committed/1"), Is.InRange(3, Rounds - 1));
+        _federation.RestartEnded();
+
+        await _federation.EndsAsUndisturbedAsync(Rounds, "hub");
     }
 
     [Test]
@@ -59,8 +74,14 @@ public sealed class KillTests : IAsyncDisposable
             Assert.That(CountCharges(hospital), Is.AtLeast(CountReleases(hospital)), hospital);
         }
 
-        // Each of these events is a separate noisy update that somebody may have seen.
-        int CountReleases(string hospital) => _federation.Count("masked-ready/1", hospital);
+        // Each of these entries is a separate noisy update that somebody may have seen.
+        int CountReleases(string hospital)
+        {
+            var vectors = 0;
+            new ReleaseFile(_federation.Office.PathOf(hospital, "state"), TimeProvider.System)
+                .Verify(line => vectors += line.Entry.Kind == ReleaseKind.Vector ? 1 : 0);
+            return vectors;
+        }
 
         long CountCharges(string hospital) => _federation.LedgerOf(hospital).Grants.Single().Charged;
     }

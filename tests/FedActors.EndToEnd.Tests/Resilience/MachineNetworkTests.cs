@@ -49,10 +49,8 @@ public sealed class MachineNetworkTests
             network.Plug(Array.IndexOf(federation.Hubs, lost));
         }
 
-        await federation.WhoSaysAsync(
-            $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", others);
         await federation.WhoSaysAsync(ProcessFederation.IsUp, lost);
-        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
+        await federation.EndsAsUndisturbedAsync(Rounds, others);
         Assert.That(server.Scalar("hub", "SELECT epoch FROM leader"),
             isLeader ? Is.GreaterThan(epoch) : Is.EqualTo(epoch));
     }

@@ -5,7 +5,7 @@ using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>A researcher runs several jobs on real nodes, using only the command line.</summary>
+/// <summary>A researcher runs several jobs on real nodes, and reads them on the command line.</summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
 [Category("Slow")]
@@ -55,7 +55,8 @@ public sealed class ManyJobsTests
         await using var alone = new OperatedFederation();
         await alone.StartAsync();
         alone.Submit("network", EndlessNetwork);
-        await alone.HubSaysAsync($"Round {models.Count} is committed");
+        Assert.That(() => alone.ListModels("network").Count,
+            Is.AtLeast(models.Count).After(10).Minutes.PollEvery(500).MilliSeconds);
         alone.Ask("job", "abort", "network");
         await alone.HubSaysAsync("Job study.network is aborted");
         Assert.That(models, Is.Unique.And.EqualTo(alone.ListModels("network").Take(models.Count)));
@@ -230,9 +231,8 @@ public sealed class ManyJobsTests
 
         public void Submit(string job, string keys)
         {
-            var file = Processes.WriteJob(job, keys);
-            Processes.Study.ApproveTraining(file);
-            Ask("job", "submit", file, "--study", OpenStudy.Usual);
+            Processes.WriteJob(job, keys);
+            Processes.SubmitAsync(job).GetAwaiter().GetResult();
         }
 
         /// <summary>Returns the exit code of <c>job run</c>.</summary>
@@ -242,11 +242,11 @@ public sealed class ManyJobsTests
         /// <summary>Waits until the job ends, and returns the exit code of <c>job watch</c>.</summary>
         public int Watch(string job) => Fedactors.Run("job", "watch", job, "--node", _endpoint).ExitCode;
 
-        /// <summary>The SHA-256 of the job's model after each committed round.</summary>
+        /// <summary>The SHA-256 of the job's model after each round that a hospital has reported.</summary>
         public List<string> ListModels(string job)
         {
             var rounds = Ask("rounds", "list", "--job", job)["rounds"]!.AsArray();
-            return [.. rounds.Select(round => round!["weightsSha256"]!.GetValue<string>())];
+            return [.. rounds.Select(round => (string?)round!["weightsSha256"]).OfType<string>()];
         }
 
         /// <summary>Exports the job's result, and returns the folder.</summary>

@@ -208,7 +208,18 @@ public sealed class ProcessFederation(
     /// <summary>The SHA-256 of the final model of an undisturbed simulation of the same job.</summary>
     public Task<string> SimulateAsync() => SmallFederation.Simulated(_job);
 
-    /// <summary>SHA-256 of the model in the result file of a hub of one node.</summary>
+    /// <summary>Waits until the job is done. It must have the model and the rounds of an undisturbed run.</summary>
+    public async Task EndsAsUndisturbedAsync(int rounds, params string[] hubs)
+    {
+        var end = $"Job study.small is done after {rounds} rounds";
+        // The job may have ended before a node restarted.
+        if (!WasSaid(end))
+            await WhoSaysAsync(end, hubs);
+        Assert.That(ResultOf("small"), Is.EqualTo(await SimulateAsync()));
+        Assert.That(CountTrainingCommits(), Is.EqualTo(rounds));
+    }
+
+    /// <summary>SHA-256 of a job's model, as its researcher decrypts it. The hub must run.</summary>
     public string? ResultOf(string job) => _files.ResultOf(job);
 
     /// <inheritdoc cref="SmallFederation.ReadResult"/>

@@ -56,9 +56,7 @@ public sealed class SiteChangeTests
             federation.Study.ApproveAgain(office.PathOf(hospital, "node.conf"));
         }
 
-        await federation.WhoSaysAsync(
-            $"is done after {Rounds} rounds: its model is {await federation.SimulateAsync()}", "hub");
-        Assert.That(federation.CountTrainingCommits(), Is.EqualTo(Rounds));
+        await federation.EndsAsUndisturbedAsync(Rounds, "hub");
     }
 
     // Two suspended hospitals stall the job: the others are too few for a secure sum of four or five.

@@ -46,6 +46,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
 
     public void WriteFiles()
     {
+        federation.Study.NeedsAll = true;
         federation.Write(job: null, "patience = 10s, management.port = off", hasLedgers: true);
         foreach (var (place, hospital) in Hospitals.Index())
         {

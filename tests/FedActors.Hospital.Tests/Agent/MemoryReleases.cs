@@ -20,6 +20,9 @@ internal sealed class MemoryReleases : IReleaseRecord
             throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged, "A test.", "/secret/path", ""));
     }
 
+    public LastRelease FindLast(string job) => Entries.Where(entry => $"{entry.Study}.{entry.Job}" == job)
+        .Aggregate(LastRelease.None, (last, entry) => last.After(entry));
+
     public Digest Append(ReleaseEntry entry)
     {
         if (IsFull)

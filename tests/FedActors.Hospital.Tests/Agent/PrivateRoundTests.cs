@@ -142,19 +142,15 @@ public sealed class PrivateRoundTests : IDisposable
     private HospitalSite Site(PrivacyLedgerFile ledger, IRandomSource random, int rows = 12)
     {
         var site = _study.CreateSite(new TrainerData(new TabularTrainer(Plans.Patients(rows, 4, seed: 3))));
-        var policy = MadeUpHub.Lenient with { NominalPatients = Nominal };
-        return site with { Privacy = new SitePrivacy(policy, ledger, null, random, TimeProvider.System) };
+        var policy = MadeUpSite.Lenient with { NominalPatients = Nominal };
+        var privacy = new SitePrivacy(policy, ledger, null, random, TimeProvider.System) { AllowsRepeats = true };
+        return site with { Privacy = privacy };
     }
 
     private static FixedPointCode CodeOf(SmallJob plan) => TrainingCode.Choose(plan.Bind(), round: 1, hospitals: 5);
 
-    private JobTrainer.Result Run(SmallJob plan, HospitalSite site, int round = 1)
-    {
-        var offer = _study.Offer(plan, new ModelCaches());
-        offer = offer with { Id = offer.Id with { Round = round } };
-        var task = new JobTrainer.Train(offer, MadeUpHub.Derive(offer), default);
-        return new JobTrainer(site, _log.Add).RunAsync(task).AsTask().Result;
-    }
+    private JobTrainer.Result Run(SmallJob plan, HospitalSite site, int round = 1) =>
+        new JobTrainer(site, _log.Add).RunAsync(_study.CreateTask(plan, round)).AsTask().Result;
 
     /// <summary>A trainer that throws when it is asked to process patients.</summary>
     private sealed class Picky : ITrainer, IClipsPatients

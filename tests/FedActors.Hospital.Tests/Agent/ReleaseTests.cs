@@ -1,8 +1,4 @@
-using FedActors.Core.Steps;
 using FedActors.Hospital.Agent;
-using FedActors.Hospital.Faults;
-using FedActors.Protocol.Machines;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Tests.Agent;
 
@@ -12,7 +8,6 @@ public sealed class ReleaseTests : IDisposable
 {
     private readonly MadeUpStudy _study = new(MadeUpStudy.NameHospitals(4));
     private readonly MemoryReleases _releases = new();
-    private readonly ModelCaches _models = new();
     private readonly HospitalSite _site;
 
     public ReleaseTests() => _site = _study.CreateSite() with { Releases = _releases };
@@ -29,7 +24,7 @@ public sealed class ReleaseTests : IDisposable
         Assert.That((entry.Round, entry.Attempt, entry.Step), Is.EqualTo((1, 2, "train")));
         Assert.That((entry.Noise, entry.Epsilon), Is.EqualTo(("off", (double?)null)));
         Assert.That(entry.Snapshot, Is.EqualTo($"{_study.Permit.Snapshot}"));
-        Assert.That(entry.Bytes, Is.EqualTo(trained.Update.Length));
+        Assert.That(entry.Bytes, Is.EqualTo(trained.Update!.Length));
         Assert.That(entry.Partners, Is.EqualTo((string[])["h2", "h3", "h4"]));
     }
 
@@ -49,7 +44,7 @@ public sealed class ReleaseTests : IDisposable
     public async Task A_question_gets_no_entry_and_is_refused_if_the_record_is_damaged()
     {
         var task = CreateTask(Plans.Small());
-        task = task with { Offer = task.Offer with { AsksOnly = true } };
+        task = task with { AsksOnly = true };
         Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.Ready>());
         Assert.That(_releases.Entries, Is.Empty);
 
@@ -58,32 +53,8 @@ public sealed class ReleaseTests : IDisposable
         Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.NotRecorded>());
     }
 
-    [Test]
-    public async Task With_a_full_disk_the_hub_gets_the_reason_and_no_update()
-    {
-        _releases.IsFull = true;
-        var offered = CreateTask(Plans.Small());
-        using var machine = new HospitalMachine(_site, _models);
-
-        var task = ListMessages(machine, offered.Offer).OfType<JobTrainer.Train>().Single();
-
-        var declined = (RoundProtocol.Declined)ListMessages(machine, await RunAsync(task)).Single();
-
-        Assert.That(declined.Number, Is.EqualTo(HospitalFaults.ReleaseNotRecorded));
-        Assert.That(declined.Detail, Does.StartWith("FA-8200").And.Not.Contain("/secret/path"));
-    }
-
-    private static IEnumerable<object> ListMessages(HospitalMachine machine, object input) => machine
-        .Handle(input, Peer.Parent, DateTimeOffset.UnixEpoch).Effects.OfType<Effect.Send>()
-        .Select(send => send.Message);
-
     private async Task<JobTrainer.Result> RunAsync(JobTrainer.Train task) =>
         await new JobTrainer(_site, _ => { }).RunAsync(task);
 
-    private JobTrainer.Train CreateTask(SmallJob job)
-    {
-        var offer = _study.Offer(job, _models);
-        offer = offer with { Id = offer.Id with { Attempt = 2 } };
-        return new JobTrainer.Train(offer, MadeUpHub.Derive(offer), default) { Permit = _study.Permit };
-    }
+    private JobTrainer.Train CreateTask(SmallJob job) => _study.CreateTask(job, attempt: 2);
 }

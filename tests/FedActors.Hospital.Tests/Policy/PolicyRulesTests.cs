@@ -9,8 +9,8 @@ using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
@@ -95,7 +95,7 @@ public sealed class PolicyRulesTests
         Assert.That(ListRefused(Policy, Plan), Is.Empty);
         Assert.That(ListRefused(Policy, Plan.With(Shared)), Is.Empty);
         Assert.That(ListRefused(WithoutNoiseAllowed, PlanWithoutNoise), Is.Empty);
-        Assert.That(Answer(Plan, Policy), Is.InstanceOf<OfferAnswer.Train>());
+        Assert.That(Answer(Plan, Policy), Is.Null);
     }
 
     [TestCaseSource(nameof(Offences))]
@@ -107,14 +107,14 @@ public sealed class PolicyRulesTests
         Assert.That(refused.Select(verdict => verdict.Rule), Is.EqualTo(new[] { rule }));
         Assert.That(refused[0].Refusal!.Number, Is.EqualTo(number));
         Assert.That(Answer(plan, policy),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Reason").EqualTo(DropReason.PrivacyRefused)
+            Has.Property("Reason").EqualTo(DropReason.PrivacyRefused)
                 .And.Property("Detail").StartsWith(number.Code()));
     }
 
     [Test]
     public void Rows_do_not_count_as_patients_once_a_sum_has_counted_both()
     {
-        var round = MadeUpHub.Derive(Offer(PlanWithoutNoise));
+        var round = Derive(PlanWithoutNoise);
         var counted = PlanWithoutNoise.Bind() with { DistinctPatients = 499 };
         round = round with { Step = new TrainingStep(counted, 1, round.State.Weights) };
 
@@ -123,17 +123,17 @@ public sealed class PolicyRulesTests
     }
 
     [Test]
-    public void A_model_that_fits_no_memory_is_declined()
+    public void A_model_that_fits_no_memory_is_refused_before_any_rule_sees_it()
     {
         var huge = Plan.WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [65536, 65536, 65536] });
 
-        Assert.That(Answer(huge, Policy), Is.InstanceOf<OfferAnswer.Decline>());
+        Assert.That(() => huge.Open(), Throws.TypeOf<FaultException>());
     }
 
     [Test]
     public void A_job_with_noise_is_refused_where_there_is_no_policy() =>
         Assert.That(Answer(Plan, null),
-            Is.InstanceOf<OfferAnswer.Decline>().With.Property("Detail").StartsWith(PrivacyFaults.PolicyMissing.Code()));
+            Has.Property("Detail").StartsWith(PrivacyFaults.PolicyMissing.Code()));
 
     [Test]
     public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_job_says() =>
@@ -158,9 +158,14 @@ public sealed class PolicyRulesTests
     private static RuleVerdict[] ListRefused(HospitalPolicy policy, SmallJob plan) =>
         [.. PolicyRules.Check(policy, plan.Open()).Where(verdict => verdict.Refusal is not null)];
 
-    private static RoundProtocol.RoundOffered Offer(SmallJob plan) =>
-        new(new RoundId("job", 1, 1), plan.Compile(), default, MadeUpStudy.NameHospitals(9));
+    private static RoundTask Derive(SmallJob plan) => MadeUpSite.Derive(plan, MadeUpStudy.NameHospitals(9));
 
-    private static OfferAnswer Answer(SmallJob plan, HospitalPolicy? policy) =>
-        ParticipationState.Create(new HospitalId("h1")).AnswerTraining(Offer(plan), new HospitalFacts(Round: null, policy));
+    private static Objection? Answer(SmallJob plan, HospitalPolicy? policy)
+    {
+        using var study = new MadeUpStudy(MadeUpStudy.NameHospitals(1));
+        var site = study.CreateSite();
+        if (policy is not null)
+            site = site.With(new SitePrivacy(policy, null, null, SecureRandomSource.Instance, TimeProvider.System));
+        return StepRules.Check(Derive(plan), site);
+    }
 }

@@ -36,17 +36,15 @@ internal static class BlobStoreContract
 
         // A long blob has several rows.
         var wide = RandomNumberGenerator.GetBytes(2_500_000);
-        store.Tell(new BlobProtocol.Put(Digest.Of(wide), [.. wide]), test.TestActor);
+        store.Tell(new BlobProtocol.Put(Digest.Of(wide), new(wide), new("c", [])), test.TestActor);
         test.ExpectMsg<BlobProtocol.Stored>();
         store.Tell(new BlobProtocol.Get(Digest.Of(wide)), test.TestActor);
         Assert.That(test.ExpectMsg<BlobProtocol.Found>().Bytes.AsSpan().SequenceEqual(wide));
 
         void Put(string job, byte model, params byte[] needed)
         {
-            store.Tell(new BlobProtocol.Put(NameOf(model), [model])
-            {
-                Models = new BlobProtocol.OwnedBlobs(job, [.. needed.Select(NameOf)]),
-            }, test.TestActor);
+            var owner = new BlobProtocol.OwnedBlobs(job, [.. needed.Select(NameOf)]);
+            store.Tell(new BlobProtocol.Put(NameOf(model), new([model]), owner), test.TestActor);
             test.ExpectMsg<BlobProtocol.Stored>();
         }
 

@@ -28,9 +28,9 @@ public sealed class BlobStoreTests : ActorTest
     {
         var database = SqliteDatabase.Open(Path.Combine(_folder.FullName, "state.db"));
         var store = Sys.ActorOf(BlobStore.Props(database));
-        store.Tell(new BlobProtocol.Put(NameOf(1), [1]), TestActor);
+        store.Tell(new BlobProtocol.Put(NameOf(1), new([1]), new("sums", [])), TestActor);
         await ExpectMsgAsync<BlobProtocol.Stored>();
-        store.Tell(new BlobProtocol.Remove("sums", NameOf(1)));
+        store.Tell(new BlobProtocol.Prune([new("sums", [])]));
 
         await store.GracefulStop(TimeSpan.FromMinutes(1));
 
@@ -47,8 +47,7 @@ public sealed class BlobStoreTests : ActorTest
         ImmutableArray<Digest> names = [.. models.Select(model => Digest.Of(model))];
         foreach (var (name, model) in names.Zip(models))
         {
-            store.Tell(
-                new BlobProtocol.Put(name, [.. model]) { Models = new BlobProtocol.OwnedBlobs("a", names) }, TestActor);
+            store.Tell(new BlobProtocol.Put(name, new(model), new("a", names)), TestActor);
             await ExpectMsgAsync<BlobProtocol.Stored>();
         }
 

@@ -43,13 +43,14 @@ public sealed class OperatorHubTests : ActorTest
     {
         var fault = new Fault(StudyFaults.ApprovalRefused, "The officer has refused.", "job.name", "Ask the officer.");
         var (hub, _) = StartHub(JobStage.Failed, fault);
-        var signed = JsonSerializer.Serialize(Signed, StudyJson.Options);
+        using var study = new MadeUpStudy(MadeUpStudy.NameHospitals(1));
+        var signed = JsonSerializer.Serialize(Signed.SignedBy(study.HubKey), StudyJson.Options);
         var asAuthor = hub with { Caller = new Caller(Signed.Author, Role.Researcher) };
 
         var failed = Assert.ThrowsAsync<FaultException>(() => Text(asAuthor, new OperatorRequest.SubmitJob(signed)))!;
 
         var received = FailureReply.From(failed).ToException();
-        Assert.That(received.Faults, Is.EqualTo((Fault[])[fault]));
+        Assert.That(received.Faults.Single(), Is.EqualTo(fault));
         Assert.That(received.ExitCode, Is.EqualTo(ExitCode.Refused));
     }
 
@@ -80,7 +81,7 @@ public sealed class OperatorHubTests : ActorTest
             Readers = [default],
             Fault = fault,
         };
-        var view = new SchedulerProtocol.View([new SchedulerProtocol.JobView(job, stage, () => null)], []);
+        var view = new SchedulerProtocol.View([new SchedulerProtocol.JobView(job, stage)], []);
         var scheduler = Sys.ActorOf(Props.Create<Scheduler>(view));
         return (new OperatorHub(scheduler, () => [], TimeProvider.System), scheduler);
     }

@@ -1,6 +1,6 @@
 using FedActors.Hub.Api;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -19,7 +19,7 @@ public sealed class RoundGridTests
     public void A_failed_attempt_comes_before_its_repetition_and_each_missing_hospital_has_a_reason()
     {
         var failure = new FederationEvent.AttemptFailed(
-            DateTimeOffset.UnixEpoch, new RoundId("job", 2, 1), HubFaults.TooFewHospitals, "Too few.", [Late]);
+            DateTimeOffset.UnixEpoch, new RoundId("job", 2, 1), JobFaults.TooFewHospitals, "Too few.", [Late]);
         var repeated = Commit(2) with { Id = new RoundId("job", 2, 2), Included = [Berlin], Dropped = [Late] };
 
         var grid = Describe(new([Commit(1), repeated], [failure]));
@@ -33,23 +33,16 @@ public sealed class RoundGridTests
 
     [TestCase(null, 1961, 2000)]
     [TestCase(50, 11, 50)]
-    public void The_grid_of_a_long_job_stays_small_and_its_curve_ends_at_the_newest_round(
+    public void The_grid_of_a_long_job_stays_small(
         int? until, int first, int last)
     {
         var grid = Describe(new([.. Enumerable.Range(1, 2000).Select(Commit)], []), until);
 
         Assert.That(grid.Columns.Select(column => column.Round), Is.EqualTo(Enumerable.Range(first, last - first + 1)));
-        Assert.That(grid.Curves.Single().Points, Has.Length.AtMost(201));
-        Assert.That(grid.Curves.Single().Points[^1], Is.EqualTo((double[])[2000, 1.0 / 2000]));
     }
 
     private static RoundGrid Describe(JobProtocol.JobRecords records, int? until = null) =>
         GridReport.Describe("job", [Berlin, Paris, Rome], records, until);
 
-    private static RoundRecord Commit(int round) => new(
-        new RoundId("job", round, 1), [Berlin, Paris, Rome], [], default)
-    {
-        Loss = 1.0 / round,
-        Iteration = round,
-    };
+    private static CommittedSum Commit(int round) => new(new RoundId("job", round, 1), [Berlin, Paris, Rome], []);
 }

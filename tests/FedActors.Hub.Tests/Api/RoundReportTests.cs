@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
 using FedActors.Hub.Api;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
@@ -70,7 +68,7 @@ public sealed class RoundReportTests
     {
         var failures = Enumerable.Range(1, 12).Select(attempt => new FederationEvent.AttemptFailed(
             Now, new RoundId("first", 1, attempt),
-            attempt < 12 ? SumFaults.SecaggTooFew : HubFaults.TooFewHospitals,
+            attempt < 12 ? SumFaults.SecaggTooFew : JobFaults.TooFewHospitals,
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")])).ToImmutableArray();
         var job = Job("first", JobStage.Failed, "over");
 
@@ -105,7 +103,7 @@ public sealed class RoundReportTests
     [Test]
     public void A_round_report_says_that_a_disconnected_hospital_is_away()
     {
-        var record = new FederationEvent.AttemptFailed(Now, new RoundId("first", 1, 1), HubFaults.TooFewHospitals,
+        var record = new FederationEvent.AttemptFailed(Now, new RoundId("first", 1, 1), JobFaults.TooFewHospitals,
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")]);
         var job = Job("first", JobStage.Failed, "over");
 
@@ -115,32 +113,13 @@ public sealed class RoundReportTests
         Assert.That(text, Does.Contain("The hospital is away.").And.Contain("Start the hospital's node"));
     }
 
-    [Test]
-    public void A_round_shows_failed_programs_instead_of_a_false_loss_and_the_hospitals_evaluation()
-    {
-        var record = new RoundRecord(new RoundId("first", 3, 1), [Berlin, Paris], [], default)
-        {
-            Loss = 4.25,
-            Failed = 1,
-            Iteration = 2,
-            Figures = [new RoundFigure(RoundFigure.ByHospitals, "AUROC", 0.8125, """{"auroc":0.8125,"n":60}""")],
-        };
-
-        var line = RoundReport.Line(record);
-
-        Assert.That(line.Text, Does.Contain("training failed at 1 of 2 hospitals").And.Not.Contain("4.25")
-            .And.Contain("AUROC 0.8125 of the model of training round 1"));
-        Assert.That(((int)line.ReadJson()["failed"]!, (double)line.ReadJson()["byHospitals"]!["auroc"]!),
-            Is.EqualTo((1, 0.8125)));
-    }
-
     private static SchedulerProtocol.JobView Job(string name, JobStage stage, string reason = "")
     {
         var signed = MadeUpHub.SignJob(new CohortRules { Minimum = 2 });
+        signed = signed with { Outline = signed.Outline with { Rounds = 60 } };
         var journaled = stage == JobStage.Running ? JobStage.Waiting : stage;
         var job = new ScheduledJob(name, signed, Now, journaled, reason, IsToEnd: false);
-        var run = AnalysisRun.Open(OneCount.Compile(new CohortRules()), _ => new OneCount { Rounds = 60 });
-        return new SchedulerProtocol.JobView(job, stage, () => run);
+        return new SchedulerProtocol.JobView(job, stage);
     }
 
     private static SchedulerProtocol.View View(ImmutableArray<SchedulerProtocol.JobView> jobs, bool attached,

@@ -75,7 +75,7 @@ public sealed class AggregatorHostTests : ActorTest
     public void A_session_that_does_not_begin_with_its_nonce_does_not_begin()
     {
         var end = EndOf(Call(), _hub.Key);
-        var message = new SupervisionProtocol.SessionDurable(new("job", 1, 1));
+        var message = new AggregationProtocol.SumWanted(new("job", 1, 1), Group: 0);
         _caller.Send(_host, end.Seal(0, ControlSerializer.Manifest, ControlSerializer.Write(message)).Single());
 
         ExpectNothing();

@@ -9,9 +9,9 @@ public sealed class ClusterSchemaTests
 {
     private static readonly Type[] Messages =
     [
-        .. typeof(SupervisionProtocol).GetNestedTypes()
-            .Where(type => !type.IsInterface && type.IsAssignableTo(typeof(SupervisionProtocol.ISessionMessage)))
-            .Where(type => !type.IsAssignableTo(typeof(SupervisionProtocol.IControlMessage))),
+        .. typeof(AggregationProtocol).GetNestedTypes()
+            .Where(type => !type.IsInterface && type.IsAssignableTo(typeof(AggregationProtocol.IAggregationMessage)))
+            .Where(type => !type.IsAssignableTo(typeof(AggregationProtocol.IControlMessage))),
     ];
 
     [Test]

@@ -2,12 +2,10 @@ using System.Reflection;
 using System.Runtime.Serialization;
 using CsCheck;
 using FedActors.Hub.Cluster;
-using FedActors.Hub.Faults;
-using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
-using static FedActors.Hub.Adding.SupervisionProtocol;
+using static FedActors.Hub.Adding.AggregationProtocol;
 
 namespace FedActors.Hub.Tests.Cluster;
 
@@ -72,7 +70,7 @@ public sealed class ControlSerializerTests
     [Test]
     public void Bytes_that_are_damaged_are_refused_or_read_as_a_valid_message()
     {
-        var bytes = ControlSerializer.Write(new HospitalOut(Round, new("berlin"), DropReason.Silent, "It is away."));
+        var bytes = ControlSerializer.Write(new SumRefused(Round, JobFaults.TooFewHospitals, "It is away."));
         Gen.Select(Gen.Int[0, bytes.Length - 1], Gen.Byte).Sample((at, value) =>
         {
             var damaged = (byte[])bytes.Clone();
@@ -84,7 +82,7 @@ public sealed class ControlSerializerTests
     [Test]
     public void A_message_beyond_the_limit_is_refused_at_both_ends()
     {
-        var message = new SumRefused(Round, HubFaults.TooFewHospitals, new string('x', ControlSerializer.MessageBytes));
+        var message = new SumRefused(Round, JobFaults.TooFewHospitals, new string('x', ControlSerializer.MessageBytes));
 
         Assert.That(() => ControlSerializer.Write(message), Throws.InstanceOf<SerializationException>());
         Assert.That(ControlSerializer.TryRead(HostilePayloads.AsAnAttacker(message), out _, out _), Is.False);
@@ -94,6 +92,6 @@ public sealed class ControlSerializerTests
     [Test]
     public void Control_messages_from_a_hospital_are_refused() =>
         Assert.That(() => WireSerializer.Read(
-            ControlSerializer.Manifest, ControlSerializer.Write(new GiveUp(Round, new HospitalId("berlin")))),
+            ControlSerializer.Manifest, ControlSerializer.Write(new SumWanted(Round, Group: 0))),
             Throws.InstanceOf<SerializationException>());
 }

@@ -1,125 +1,80 @@
-using System.Collections.Immutable;
-using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hub.Tests.Gateway;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class HospitalFilesTests
 {
+    private const int Bytes = 2 * Payload.MostSmall;
+
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris");
-    private static readonly GlobalModel[] Models = [.. Enumerable.Range(1, 3).Select(i => GlobalModel.Of([i]))];
 
-    private readonly HospitalFiles _files = new();
-    private readonly ModelCaches _cache = new();
+    private readonly HospitalFiles _files = new(Path.GetTempPath());
+    private readonly List<ICarriesPayload> _delivered = [];
 
     [Test]
-    public void A_hospital_may_have_the_last_two_models_it_was_offered_and_no_other()
+    public void A_hospital_may_read_the_last_file_of_each_job_that_it_was_sent_and_no_other()
     {
-        _files.Open(_cache);
-        foreach (var model in Models)
-        {
-            _cache.Open("small").Add(model);
-            Assert.That(Has(Berlin, model), Is.False, "before it is offered");
-            _files.Offer("small", Berlin, model.Hash);
-            _files.Offer("small", Berlin, model.Hash);
-            Assert.That(Has(Berlin, model), Is.True);
-        }
+        var slow = Offer("slow", Berlin, 1);
+        var first = Offer("quick", Berlin, 2);
+        var next = Offer("quick", Berlin, 3);
+        Digest[] names = [slow, first, next];
 
-        Assert.That(Models.Select(model => Has(Berlin, model)), Is.EqualTo((bool[])[false, true, true]));
-        Assert.That(Models.Select(model => Has(Paris, model)), Is.All.False);
+        Assert.That(names.Select(name => Has(Berlin, name)), Is.EqualTo((bool[])[true, false, true]));
+        Assert.That(names.Select(name => Has(Paris, name)), Is.All.False);
+        _files.CloseJob("quick");
+        Assert.That(names.Select(name => Has(Berlin, name)), Is.EqualTo((bool[])[true, false, false]));
+        _files.Close();
+        Assert.That(Has(Berlin, slow), Is.False);
     }
 
     [Test]
-    public void A_hospital_may_have_the_kept_model_that_its_offered_findings_name()
+    public void Bytes_that_a_hospital_downloads_again_are_no_progress()
     {
-        var state = new State(Findings.None, Models[0]).KeepWeights() with { Weights = Models[1] };
-        _files.Open(_cache);
-        _cache.Open("small").Add(state);
-
-        _files.Offer("small", Berlin, state.Weights.Hash, state.Findings.Hash);
-        _files.Offer("small", Paris, state.Weights.Hash);
-
-        Assert.That((Has(Berlin, Models[0]), Has(Paris, Models[0])), Is.EqualTo((true, false)));
-    }
-
-    [Test]
-    public void Bytes_of_a_sum_that_a_hospital_downloads_again_are_no_progress()
-    {
-        var sum = new RoundProtocol.SumPublished(new RoundId("small", 1, 1), [1, 2, 3, 4]);
-        var name = _files.Publish(Berlin, sum).Fetched!.Value;
-        _files.Publish(Paris, sum);
+        var name = Offer("small", Berlin, 1);
+        Offer("small", Paris, 1);
 
         _files.NoteSent(Berlin, name, 3);
         _files.NoteSent(Berlin, name, 2);
         _files.NoteSent(Paris, name, 1);
-        _files.NoteSent(Paris, Models[0].Hash, 8);
+        _files.NoteSent(Paris, Digest.Of([]), 8);
 
-        Assert.That(_files.CountSumBytesSent("small"), Is.EqualTo(4));
+        Assert.That(_files.CountBytesMoved("small"), Is.EqualTo(4));
+    }
+
+    [TestCase(Bytes, true)]
+    [TestCase(Bytes - 1, false)]
+    public void A_hospital_uploads_no_longer_file_than_its_job_allows(long allowed, bool isExpected)
+    {
+        _files.Allow("small", allowed);
+
+        Assert.That(Expect("small"), Is.EqualTo(isExpected));
+        Assert.That(Expect("other"), Is.False);
     }
 
     [Test]
-    public void A_node_that_does_not_lead_hands_out_nothing()
+    public async Task A_message_is_delivered_only_with_the_bytes_that_it_names([Values(1, 2)] byte sent)
     {
-        _cache.Open("small").Add(Models[0]);
-        _files.Offer("small", Berlin, Models[0].Hash);
-        Assert.That(Has(Berlin, Models[0]), Is.False);
-        _files.Open(_cache);
-        Assert.That(Has(Berlin, Models[0]), Is.True);
+        _files.Allow("small", Bytes);
+        Expect("small");
 
-        _files.Close();
+        var next = await _files.TakeAsync(
+            Berlin, Fill(1).Name().File!.Value, from: 0, new MemoryStream(Fill(sent).TakeBytes()), default);
 
-        Assert.That(Has(Berlin, Models[0]), Is.False);
+        Assert.That((next, _delivered.Count), Is.EqualTo(sent == 1 ? ((long?)null, 1) : (-1, 0)));
     }
 
-    [Test]
-    public void The_newest_open_sum_is_stored_once_and_served_only_to_notified_hospitals()
-    {
-        _files.Open(_cache);
-        var (first, next) = (Sum(1), Sum(2));
+    private static Payload Fill(byte value) => MadeUpHub.Fill(value, Bytes).Words;
 
-        var told = _files.Publish(Berlin, first);
+    private Digest Offer(string job, HospitalId hospital, byte value) =>
+        _files.Offer(hospital, new StartSent(new RoundId(job, 1, 1), Fill(value))).GetPayload().File!.Value;
 
-        Assert.That(told, Is.EqualTo(first with { Residues = [], Fetched = Digest.Of(first.Residues.AsSpan()) }));
-        Assert.That(Get(Paris, first), Is.Null);
-        _files.Publish(Paris, first);
-        Assert.That(Get(Paris, first), Is.Not.Null.And.EqualTo(Get(Berlin, first)));
+    private bool Expect(string job) =>
+        _files.Expect(Berlin, new ModelSent(new RoundId(job, 1, 1), Berlin, Fill(1).WithoutBytes()), _delivered.Add);
 
-        _files.Publish(Berlin, next);
-        Assert.That(new[] { Get(Berlin, first), Get(Paris, next) }, Is.All.Null);
-        Assert.That(Get(Berlin, next)?.Length, Is.EqualTo(4));
-        _files.Close();
-        Assert.That(Get(Berlin, next), Is.Null);
-
-        static RoundProtocol.SumPublished Sum(int round) => new(new RoundId("small", round, 1), [0, 0, 0, (byte)round]);
-
-        ImmutableArray<byte>? Get(HospitalId hospital, RoundProtocol.SumPublished sum) =>
-            _files.Find(hospital, Digest.Of(sum.Residues.AsSpan()));
-    }
-
-    [Test]
-    public void The_files_of_one_job_replace_none_of_another_job()
-    {
-        _files.Open(_cache);
-        _cache.Open("slow").Add(Models[0]);
-        _files.Offer("slow", Berlin, Models[0].Hash);
-        var sum = _files.Publish(Berlin, new(new RoundId("slow", 1, 1), [1])).Fetched!.Value;
-
-        foreach (var model in Models[1..])
-        {
-            _cache.Open("quick").Add(model);
-            _files.Offer("quick", Berlin, model.Hash);
-        }
-        _files.Publish(Berlin, new(new RoundId("quick", 1, 1), [2]));
-        _files.CloseJob("quick");
-
-        Assert.That(Models.Select(model => Has(Berlin, model)), Is.EqualTo((bool[])[true, false, false]));
-        Assert.That(_files.Find(Berlin, sum), Is.Not.Null);
-    }
-
-    private bool Has(HospitalId hospital, GlobalModel model) => _files.Find(hospital, model.Hash) is not null;
+    private bool Has(HospitalId hospital, Digest name) => _files.Find(hospital, name) is not null;
 }

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
@@ -27,9 +26,9 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     public void AttachBerlin()
     {
         var hub = new HubIdentity(Members.HubKey, Members.Roster);
-        _gateway = Sys.ActorOf(HospitalGateway.Props(hub, Clock, new HospitalFiles()));
+        _gateway = Sys.ActorOf(HospitalGateway.Props(hub, Clock, new HospitalFiles(Path.GetTempPath())));
         _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock);
-        _gateway.Tell(new HospitalGateway.Open(_hospitals, new ModelCaches(), default, 0));
+        _gateway.Tell(new HospitalGateway.Open(_hospitals, default, 0));
         var challenge = Ask<Challenge>(new Hello(Berlin, default) { Version = "1.0" });
         var session = SessionOf(Berlin, default, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
@@ -63,7 +62,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         const int Count = HospitalGateway.PiecesAtOnce + 3;
         var asker = CreateTestProbe();
         _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
-        var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.UpdateReady(new("job", i, 1), Berlin));
+        var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.Ready(new("job", i, 1), Berlin));
         var pieces = answers.SelectMany(answer => WireSerializer.Seal(_berlin, 1, answer)).ToArray();
 
         var heard = Ask<Heard>(new Posted(Berlin, [.. pieces])).Number;
@@ -99,7 +98,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     {
         var asker = CreateTestProbe();
         void Answer(int round) => Ask<Heard>(new Posted(Berlin,
-            [.. WireSerializer.Seal(_berlin, 1, new RoundProtocol.UpdateReady(new("job", round, 1), Berlin))]));
+            [.. WireSerializer.Seal(_berlin, 1, new RoundProtocol.Ready(new("job", round, 1), Berlin))]));
 
         _gateway.Tell(new HospitalGateway.Say(Paris, new WitnessProtocol.LedgersAsked([])), asker);
         Answer(1);
@@ -108,7 +107,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         _hospitals.Suspend([Berlin]);
         Answer(2);
 
-        Assert.That(asker.ExpectMsg<RoundProtocol.UpdateReady>().Id.Round, Is.EqualTo(2));
+        Assert.That(asker.ExpectMsg<RoundProtocol.Ready>().Id.Round, Is.EqualTo(2));
     }
 
     [TestCase(null)]

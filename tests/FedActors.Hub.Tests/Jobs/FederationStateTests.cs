@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Adding;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -12,114 +10,93 @@ namespace FedActors.Hub.Tests.Jobs;
 
 public sealed class FederationStateTests
 {
-    private static readonly DateTimeOffset Now = new(2026, 11, 23, 12, 0, 0, TimeSpan.Zero);
-    private static readonly Digest Plan = Digest.Of("plan"u8), Initial = Digest.Of("initial"u8);
-    private static readonly ImmutableArray<HospitalId> Roster = [new("a"), new("b"), new("c"), new("d"), new("e")];
+    private const int Megabyte = 1 << 20;
 
-    [Test]
-    public void The_first_round_starts_from_the_initial_model()
-    {
-        var state = Started();
-
-        Assert.That(state.Model, Is.EqualTo(Initial));
-        Assert.That(state.Next, Is.EqualTo(new RoundId("job", 1, 1)));
-    }
+    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
+    private static readonly ImmutableArray<HospitalId> Roster = MadeUpStudy.NameHospitals(3);
+    private static readonly FederationState Started = MadeUpHub.Fold(FederationState.Empty, MadeUpHub.Begin(Roster));
 
     [Test]
     public void The_same_job_again_writes_nothing_and_another_is_refused()
     {
-        var state = Started();
-
-        Assert.That(Events(state.DecideJob("job", Plan, Roster, Initial, Now)), Is.Empty);
-        Assert.That(state.DecideJob("job", Initial, Roster, Initial, Now),
+        Assert.That(Events(Started.DecideJob("job", default, Roster, Now)), Is.Empty);
+        Assert.That(Started.DecideJob("job", Digest.Of([1]), Roster, Now),
             Is.InstanceOf<Decision<FederationEvent>.Rejected>());
-        Assert.That(state.DecideJob("other", Plan, Roster, Initial, Now),
+        Assert.That(Started.DecideJob("other", default, Roster, Now),
             Is.InstanceOf<Decision<FederationEvent>.Rejected>());
     }
 
     [Test]
-    public void A_round_is_committed_once_and_only_in_its_turn()
+    public void A_round_is_committed_once_and_a_serial_is_offered_once()
     {
-        var state = Started();
-        var first = Record(1, "one");
-        var committed = state.Apply(Events(state.DecideCommit(first, Now)).Single());
+        var events = MadeUpHub.RunRound(Started, MadeUpHub.Fill(1));
+        var committed = MadeUpHub.Fold(Started, events);
+        var again = (FederationEvent.OfferMade)events[0];
 
-        Assert.That(committed.Model, Is.EqualTo(first.Model));
-        Assert.That(Events(committed.DecideCommit(first, Now)), Is.Empty);
-        Assert.That(committed.DecideCommit(Record(1, "another"), Now),
-            Is.InstanceOf<Decision<FederationEvent>.Rejected>());
-        Assert.That(committed.DecideCommit(Record(3, "three"), Now),
-            Is.InstanceOf<Decision<FederationEvent>.Rejected>());
-        Assert.Throws<InvalidOperationException>(() => committed.Apply(new FederationEvent.RoundCommitted(Now, first)));
+        Assert.That(committed.Next, Is.EqualTo(new RoundId("job", 2, 1)));
+        Assert.Throws<InvalidOperationException>(() => committed.Apply(events[1]));
+        Assert.Throws<InvalidOperationException>(
+            () => committed.Apply(again with { Offer = again.Offer with { Id = committed.Next } }));
+        Assert.Throws<InvalidOperationException>(() => FederationState.Empty.Apply(events[1]));
     }
 
     [Test]
-    public void A_failed_attempt_is_followed_by_the_next_and_forgotten_after_the_commit()
+    public void A_failed_attempt_is_followed_by_the_next_and_counts_only_for_its_round()
     {
-        var state = Started();
-        state = state.Apply(Events(state.DecideFailure(Failed(state.Next), Now)).Single());
+        var failed = Started.Apply(Fail(Started.Next));
 
-        Assert.That(state.Next, Is.EqualTo(new RoundId("job", 1, 2)));
-        Assert.That(state.DecideCommit(Record(1, "late", attempt: 1), Now),
-            Is.InstanceOf<Decision<FederationEvent>.Rejected>());
-        Assert.That(
-            Events(state.DecideFailure(Failed(new RoundId("job", 1, 1)), Now)),
-            Is.Empty);
-        state = state.Apply(Events(state.DecideCommit(Record(1, "one", attempt: 2), Now)).Single());
-        Assert.That(state.Next, Is.EqualTo(new RoundId("job", 2, 1)));
+        Assert.That(failed.Next, Is.EqualTo(new RoundId("job", 1, 2)));
+        Assert.That(failed.ListFailuresSince(Now), Has.Exactly(1).Items);
+        Assert.That(failed.ListFailuresSince(Now.AddMinutes(1)), Is.Empty, "the job was submitted again");
+        Assert.That(Commit(failed, MadeUpHub.Fill(1)).ListFailuresSince(Now), Is.Empty);
+    }
+
+    [Test]
+    public void A_rejected_sum_opens_its_round_again_for_the_same_hospitals()
+    {
+        var committed = Commit(Started, MadeUpHub.Fill(1));
+
+        var rejected = committed.Apply(Fail(committed.Rounds[0].Record.Id));
+
+        Assert.That(rejected.Next, Is.EqualTo(new RoundId("job", 1, 2)));
+        Assert.That(rejected.Rejected, Is.EqualTo(Roster));
+        Assert.That(Commit(rejected, MadeUpHub.Fill(1)).Rejected, Is.Empty);
     }
 
     [Test]
     public void A_job_goes_on_with_the_hospitals_that_are_members_now()
     {
-        var state = Started();
-        state = state.Apply(Events(state.DecideCommit(Record(1, "one"), Now)).Single());
-        ImmutableArray<HospitalId> members = [new("f"), new("a"), new("b"), new("c")];
+        var next = MadeUpHub.Fold(Started, Events(Started.DecideJob("job", default, Roster[1..], Now)));
 
-        var changed = Events(state.DecideJob("job", Plan, members, Initial, Now)).Single();
-        var next = state.Apply(changed);
-
-        Assert.That(next.Roster, Is.EqualTo(members.Sort()));
-        Assert.That((next.Next, next.Model), Is.EqualTo((new RoundId("job", 2, 1), state.Model)));
-        Assert.That(next.Link, Is.Not.EqualTo(state.Link), "the audit chain covers the change");
-        Assert.That(Events(next.DecideJob("job", Plan, members, Initial, Now)), Is.Empty);
+        Assert.That(next.Roster, Is.EqualTo(Roster[1..]));
+        Assert.That(next.Link, Is.Not.EqualTo(Started.Link), "the audit chain covers the change");
     }
 
-    [Test]
-    public void Attempts_count_from_the_last_submission_and_only_those_that_the_hospitals_failed()
+    // The hub's journal holds only the name of a large sum, so the test needs no bytes.
+    [TestCase(1000, 2)]
+    [TestCase(0, 10)]
+    public void The_hub_keeps_large_sums_only_for_hospitals_that_are_behind_and_only_up_to_its_limit(
+        int lastStored, int kept)
     {
-        var state = Started();
-        FaultNumber[] numbers =
-        [
-            HubFaults.TooFewHospitals, FileFaults.JournalFailed, HubFaults.JobAborted, HubFaults.MembersChanged,
-            SumFaults.SecaggTooFew,
-        ];
-        for (var i = 0; i < numbers.Length; i++)
+        var state = Started;
+        for (var round = 1; round <= 200; round++)
         {
-            var failed = new SupervisionProtocol.RoundFailed(state.Next, numbers[i], "", []);
-            state = state.Apply(Events(state.DecideFailure(failed, Now.AddMinutes(i))).Single());
+            var vector = MadeUpHub.Fill(0) with
+            {
+                Words = new Payload(
+                100 * Megabyte, default, Digest.Of([(byte)round]))
+            };
+            int[] stored = [round - 1, round - 2, Math.Min(round - 1, lastStored)];
+            state = MadeUpHub.Fold(state, MadeUpHub.RunRound(state, vector, stored, mostBytes: 1000 * Megabyte));
         }
 
-        Assert.That(state.AttemptsSince(Now), Is.EqualTo(2));
-        Assert.That(state.AttemptsSince(Now.AddMinutes(1)), Is.EqualTo(1), "the job was submitted again");
-        state = state.Apply(Events(state.DecideCommit(Record(1, "one", attempt: 6), Now)).Single());
-        Assert.That(state.AttemptsSince(Now), Is.Zero, "the next round begins anew");
+        Assert.That(state.ListKeptSums(), Has.Length.EqualTo(kept));
     }
 
-    [Test]
-    public void A_journal_that_starts_with_a_commit_throws() =>
-        Assert.Throws<InvalidOperationException>(
-            () => FederationState.Empty.Apply(new FederationEvent.RoundCommitted(Now, Record(1, "one"))));
+    private static FederationState Commit(FederationState state, SealedVector vector) =>
+        MadeUpHub.Fold(state, MadeUpHub.RunRound(state, vector));
 
-    private static FederationState Started() =>
-        FederationState.Empty.Apply(Events(FederationState.Empty.DecideJob("job", Plan, Roster, Initial, Now))
-            .Single());
-
-    private static SupervisionProtocol.RoundFailed Failed(RoundId id) =>
-        new(id, HubFaults.TooFewHospitals, "few", []);
-
-    private static RoundRecord Record(int round, string model, int attempt = 1) => new(
-        new RoundId("job", round, attempt), Roster, [], Digest.Of(System.Text.Encoding.UTF8.GetBytes(model)));
+    private static FederationEvent.AttemptFailed Fail(RoundId id) => new(Now, id, JobFaults.TooFewHospitals, "few", []);
 
     private static ImmutableArray<FederationEvent> Events(Decision<FederationEvent> decision) =>
         ((Decision<FederationEvent>.Accepted)decision).Events;

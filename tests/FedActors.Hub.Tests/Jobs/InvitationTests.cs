@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using CsCheck;
-using FedActors.Core.Faults;
-using FedActors.Core.Settings;
-using FedActors.Core.Steps;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Jobs;
@@ -22,7 +20,7 @@ public sealed class InvitationTests
     {
         var ready = Ready(Ask(Plan, away: "b"));
 
-        Assert.That((ready.Cohort, ready.NeedsAll), Is.EqualTo((Members, false)));
+        Assert.That(ready.Cohort, Is.EqualTo(Members));
     }
 
     [Test]
@@ -31,7 +29,7 @@ public sealed class InvitationTests
         var ready = Ready(Invitation.InviteStudy(Members, _ => null));
         var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "away" : null));
 
-        Assert.That((ready.Cohort, ready.NeedsAll), Is.EqualTo((Members, true)));
+        Assert.That(ready.Cohort, Is.EqualTo(Members));
         Assert.That(blocked.Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
         Assert.That(blocked.Reason, Does.Contain("Not there: f (away)"));
     }
@@ -41,7 +39,7 @@ public sealed class InvitationTests
     {
         var blocked = Blocked(Ask(Plan, "bcd"));
 
-        Assert.That(blocked.Number, Is.EqualTo(HubFaults.TooFewHospitals));
+        Assert.That(blocked.Number, Is.EqualTo(JobFaults.TooFewHospitals));
         Assert.That(blocked.Reason, Does.Contain("3 of 6 can take part now").And.Contain("c (away)"));
     }
 
@@ -79,7 +77,7 @@ public sealed class InvitationTests
     }
 
     private static Invitation Ask(CohortRules rules, string away, int round = 1) => Invitation.Invite(
-        new Quorum(rules, new PrivacyPlan(PrivacyMode.Off)), new Lottery(Seed: 7, round), Members,
+        new Quorum(rules, Noise: null), new Lottery(Seed: 7, round), Members,
         hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
 
     private static Invitation.Ready Ready(Invitation invitation) => (Invitation.Ready)invitation;

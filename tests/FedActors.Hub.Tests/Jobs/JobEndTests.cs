@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
-using FedActors.Core.Steps;
-using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
+using FedActors.Hub.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -19,8 +17,8 @@ public sealed class JobEndTests
     private static readonly ImmutableArray<HospitalId> Cohort =
         [.. Enumerable.Range(0, Hospitals).Select(number => new HospitalId($"h{number}"))];
 
-    private static readonly RoundTask Round = OneCount.PlanRound(new CohortRules(), Cohort);
-    private static readonly int Needed = Round.Quorum.CountNeeded(Hospitals);
+    private static readonly SignedJob Job = MadeUpHub.SignJob(new CohortRules());
+    private static readonly int Needed = Job.Quorum.CountNeeded(Hospitals);
 
     [Test]
     public void A_job_ends_only_if_refusals_leave_too_few_hospitals(
@@ -29,9 +27,9 @@ public sealed class JobEndTests
         var enough = Failed(Hospitals - Needed, reason);
         var tooMany = Failed(Hospitals - Needed + 1, reason);
 
-        Assert.That(JobEnd.After(Round, enough, attempts: 1), Is.Null);
-        var fault = JobEnd.After(Round, tooMany, attempts: 1)!;
-        Assert.That(fault.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted),
+        Assert.That(After(Job, enough, attempts: 1), Is.Null);
+        var fault = After(Job, tooMany, attempts: 1)!;
+        Assert.That(fault.Number, Is.EqualTo(JobFaults.StudyBudgetSpent),
             "the fault number that the hospitals report");
         Assert.That(fault.What, Does.Contain("Round 7, attempt 1").And.Contain("h0").And.Contain("no budget"));
     }
@@ -44,18 +42,16 @@ public sealed class JobEndTests
         var failed = Failed(Hospitals, DropReason.PrivacyRefused);
         failed = failed with { Dropped = [.. failed.Dropped.Select(drop => drop with { Number = claimed })] };
 
-        Assert.That(JobEnd.After(Round, failed, attempts: 1)!.Number, Is.EqualTo(failed.Number));
+        Assert.That(After(Job, failed, attempts: 1)!.Number, Is.EqualTo(failed.Number));
     }
 
     [Test]
     public void A_hub_that_is_behind_too_many_hospitals_is_told_how_the_training_goes_on()
     {
-        var fault = JobEnd.After(Round, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
+        var fault = After(Job, Failed(Hospitals, DropReason.Ahead), attempts: 1)!;
 
         Assert.That(fault.Number, Is.EqualTo(HubFaults.HubBehind));
-        Assert.That(fault.Fix, Does.Contain("start-from = job"));
-        var first = Failed(Hospitals, DropReason.Ahead) with { Id = new RoundId("job", 1, 1) };
-        Assert.That(JobEnd.After(Round, first, attempts: 1)!.Fix, Does.Not.Contain("start-from"));
+        Assert.That(fault.Fix, Does.Contain("another name"));
     }
 
     [Test]
@@ -63,34 +59,41 @@ public sealed class JobEndTests
     {
         var silent = Failed(Hospitals, DropReason.Silent);
 
-        Assert.That(JobEnd.After(Round, silent, attempts: 2), Is.Null);
-        var fault = JobEnd.After(Round, silent, attempts: 3)!;
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((HubFaults.TooFewHospitals, "job.cohort.minimum")));
+        Assert.That(After(Job, silent, attempts: 2), Is.Null);
+        var fault = After(Job, silent, attempts: 3)!;
+        Assert.That((fault.Number, fault.Where), Is.EqualTo((JobFaults.TooFewHospitals, "job.cohort.minimum")));
     }
 
     [Test]
     public void A_required_hospital_that_is_ahead_ends_the_job_alone()
     {
         var one = Failed(1, DropReason.Ahead);
-        var round = OneCount.PlanRound(new CohortRules { Require = [Cohort[0]] }, Cohort);
+        var job = MadeUpHub.SignJob(new CohortRules { Require = [Cohort[0]] });
 
-        Assert.That(JobEnd.After(round, one, attempts: 1)!.Number, Is.EqualTo(HubFaults.HubBehind));
+        Assert.That(After(job, one, attempts: 1)!.Number, Is.EqualTo(HubFaults.HubBehind));
     }
 
     [Test]
-    public void A_journal_that_failed_ends_the_job_at_once()
+    public void Restarts_of_hospitals_use_up_no_attempts_but_cannot_keep_a_job_busy_for_ever()
     {
-        var failed = new SupervisionProtocol.RoundFailed(
-            new RoundId("job", 7, 1), FileFaults.JournalFailed, "The disk is full.", []);
+        var failed = Failed(1, DropReason.NeedsKeys) with { Number = SumFaults.SecaggSecretsLost };
 
-        Assert.That(JobEnd.After(Round, failed, attempts: 1)!.Number, Is.EqualTo(FileFaults.JournalFailed));
+        Assert.That(After(Job, failed, attempts: 9), Is.Null);
+        Assert.That(After(Job, failed, attempts: 10), Is.Not.Null);
+    }
+
+    private static Fault? After(SignedJob job, SupervisionProtocol.RoundFailed failed, int attempts)
+    {
+        var failure = new FederationEvent.AttemptFailed(
+            default, failed.Id, failed.Number, failed.Reason, failed.Dropped);
+        return JobEnd.After(job, Cohort, failed, [.. Enumerable.Repeat(failure, attempts)]);
     }
 
     private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(
-        new RoundId("job", 7, 1), HubFaults.TooFewHospitals, "Too few.",
+        new RoundId("job", 7, 1), JobFaults.TooFewHospitals, "Too few.",
         [.. Enumerable.Range(0, dropped).Select(i =>
             new Dropout(new HospitalId($"h{i}"), RoundPhase.Training, reason, "FA-6010: no budget.")
             {
-                Number = PrivacyFaults.BudgetExhausted,
+                Number = JobFaults.StudyBudgetSpent,
             })]);
 }

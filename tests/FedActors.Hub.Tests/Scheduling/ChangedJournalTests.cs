@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
@@ -90,9 +91,8 @@ public sealed class ChangedJournalTests
             ImmutableArray<HospitalId> members = [.. Many.Select((_, number) => new HospitalId($"h{number:000}"))];
             var hospitals = new RemoteHospitals(() => members, Patience, TimeProvider.System);
             using var study = new MadeUpStudy(MadeUpStudy.NameHospitals(3));
-            var hub = MadeUpHub.CreateServices(study, Nobody.Instance,
-                TimeProvider.System) with
-            { Hospitals = hospitals };
+            var context = new HubContext(hospitals, new HubIdentity(study.HubKey, study.Roster));
+            var hub = new HubServices(hospitals, Nobody.Instance, TimeProvider.System, context);
             var scheduler = system.ActorOf(JobScheduler.Props(hub));
             foreach (var (number, reason) in more.Index())
                 await scheduler.Ask<SchedulerProtocol.Accepted>(

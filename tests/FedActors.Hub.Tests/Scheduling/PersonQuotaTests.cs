@@ -1,5 +1,6 @@
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
@@ -64,11 +65,12 @@ public sealed class PersonQuotaTests
         Assert.That(Ada.Check(Study), Is.Null);
     }
 
-    private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0) =>
-        new(Now, job, new SignedJob(default, Pad(characters), "ada", default)) { UploadBytes = bytes };
-
-    private static CompiledJob Pad(int characters) =>
-        new(new JobTerms("", new CohortRules()), new string('#', characters));
+    private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0)
+    {
+        var terms = new JobTerms("", new CohortRules()) { Weights = Digest.Of([]) };
+        var signed = MadeUpStudy.Wrap(new CompiledJob(terms, new string('#', characters)));
+        return new(Now, job, signed with { Outline = signed.Outline with { ModelBytes = bytes } });
+    }
 
     private void Apply(SchedulerEvent @event) => _state = _state.Apply(@event);
 }

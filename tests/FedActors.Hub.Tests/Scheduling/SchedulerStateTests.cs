@@ -1,4 +1,3 @@
-using FedActors.Core.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -187,8 +186,7 @@ public sealed class SchedulerStateTests
     private static Func<SchedulerState, Decision<SchedulerEvent>> End(string job, JobStage stage, string reason) =>
         _ => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobEnded(Now, job, stage, reason));
 
-    private static SignedJob Sign(string text) =>
-        new(Study: default, CompiledJob.Seal(MadeUpStudy.Job.Terms, text), "ada", Signature: default);
+    private static SignedJob Sign(string text) => MadeUpStudy.Wrap(CompiledJob.Seal(MadeUpStudy.Job.Terms, text));
 
     private static SchedulerState With(params Func<SchedulerState, Decision<SchedulerEvent>>[] steps) =>
         steps.Aggregate(SchedulerState.Empty, Then);

@@ -1,17 +1,16 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Serialization;
 using FedActors.Hospital.Agent;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
-using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 using Dropout = FedActors.Protocol.Messages.Dropout;
 
 namespace FedActors.Node.Tests.Formats;
@@ -23,105 +22,77 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly HospitalId A = new("a"), B = new("b");
     private static readonly Digest One = Digest.Of("one"u8), Two = Digest.Of("two"u8);
     private static readonly Signature Signature = new([.. Enumerable.Range(1, 64).Select(i => (byte)i)]);
-    private static readonly SignedJob Job = new(One, MadeUpStudy.Job, "rita", Signature);
+    private static readonly SignedJob Job = MadeUpStudy.Wrap(MadeUpStudy.Job, One) with { Signature = Signature };
     private static readonly SignedStudy Study = new(Two, MadeUpStudy.Plan([A, B]), "rita", Signature);
-    private static readonly Advertise Advert =
-        new(One, A, new ByteString(new byte[64]), new ByteString([.. Enumerable.Repeat((byte)7, 64)]), Two,
-            One)
-        { Signature = Signature };
-    private static readonly RoundSpec Spec = new(
-        One, 4, 2, Two, One, Two, One, [A, B], new RingSpec(32, 10, 8, 13, 8, 4096, 0.5), new Thresholds(5, 1, 4, 4),
-        new GraphSpec(0, 4, 0),
-        new NoiseSpec(NoiseKind.Skellam, 2.5, 3),
-        new PhaseDeadlines(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3),
-            TimeSpan.FromSeconds(4)));
+    private static readonly ByteString Bytes = new([1, 2, 3, 4]);
+    private static readonly Dropout Gone = new(B, RoundPhase.Training, DropReason.Failed, "It failed.");
+    private static readonly Fault Failure = new(JobFaults.TooFewHospitals, "Too few.", "job.cohort", "Wait.");
+    private static readonly Offer Offer = new(Id, One, Two, Serial: 7, IsGuarded: true, [A, B], [A], Draw: 3);
+    private static readonly ReaderBox Box = new(One, Bytes, Bytes, Bytes);
+
     private static readonly SignedLedgerHead Head =
         new(A, "ward", new LedgerHead(60, Two, new PrivacyBudget(1.5, 1e-6)), Signature);
-    private static readonly Dropout Gone = new(B, RoundPhase.Training, DropReason.Failed, "It failed.");
 
-    private static readonly Fault Failure = new(HubFaults.TooFewHospitals, "Too few.", "job.cohort", "Wait.");
+    private static readonly SealedSum Sum = new(
+        Offer, [new(A, Bytes, Head)], SealedVector.Of(32, tag: 5, [1, 2, 3, 4]));
 
-    private static readonly RoundRecord Record = new(Id, [A], [Gone], One)
+    private static readonly CommittedSum Record = new(Id, [A], [Gone])
     {
-        Step = "train",
         Iteration = 3,
-        Sum = Two,
-        Findings = One,
-        TotalWeight = 40,
-        Loss = 0.25,
-        Figures = [new RoundFigure(RoundFigure.ByHospitals, "AUROC", double.NaN, """{"n":60}""")],
-        Shortened = 3,
-        TensorsBeyond = ["bias"],
-        Failed = 2,
+        IsGuarded = true,
         BytesUp = 500,
         BytesDown = 600,
         Duration = TimeSpan.FromMilliseconds(12),
     };
 
+    private static readonly ReleasedResult Result = new(
+        new SealedResult(Bytes, HasFailed: false, Payload.Of(Bytes)), [A, B],
+        [new SealedVerdict(A, One, Agrees: true, Bytes) { Signature = Signature }], [Box],
+        new Payload(1_000_000, default, Two), Members: [1, 2]);
+
+    private static readonly ScheduledJob Scheduled = new("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
+    {
+        Fault = Failure,
+        Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
+        HasWeights = true,
+        Readers = [Two],
+        NominalPatients = 1000,
+        Signers = [A],
+        WantsNewestModel = true,
+        Repeats = 1,
+    };
+
     private static readonly (object Event, string Manifest)[] Golden =
     [
-        (new FederationEvent.JobAccepted(At, "job", One, [A, B], Two), "job-accepted/1"),
-        (new FederationEvent.RoundCommitted(At, new RoundRecord(Id, [A], [], One)), "round-committed/1"),
-        (new FederationEvent.RoundCommitted(At, Record), "round-committed/1"),
-        (new FederationEvent.AttemptFailed(At, Id, HubFaults.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),
-        (new RoundEvent.Opened(At, Id, One, Two, [A, B], new SumShape(Spec.Ring, Spec.Noise, 3, true),
-            At.AddMinutes(1)),
-            "round-opened/1"),
-        (new RoundEvent.SurvivorSetFixed(At, [A], [Gone], One, 77), "survivor-set-fixed/1"),
-        (new RoundEvent.Aborted(At, HubFaults.HospitalRequired, "why", [Gone]), "round-aborted/1"),
-        (new RoundEvent.KeysFixed(At, new AggregationEvent.KeysFixed(One, [Advert])), "keys-fixed/1"),
-        (new RoundEvent.SharesFixed(At, new AggregationEvent.SharesFixed(One, [new AggregationEvent.Sharer(A, Two)])),
-            "shares-fixed/1"),
-        (new MaskingEvent.MaskedReady(One, Spec, [A, B], new Masked(One, A, One, Two, One) { Signature = Signature }),
-            "masked-ready/1"),
-        (new MaskingEvent.SurvivorSetSigned(One, [A, B],
-            new Consistency(One, A, One, Two, One, Two) { Signature = Signature }), "survivor-set-signed/1"),
-        (new MaskingEvent.SharesReleased(One, Two, [A, B],
-            new UnmaskResponse(One, A, Two,
-                [new ReleasedShare(B, new ByteString(new byte[32]))]) { Signature = Signature }), "shares-released/1"),
-        (new SchedulerEvent.JobSubmitted(At, "job", Job), "job-submitted/1"),
+        (new FederationEvent.JobAccepted(At, "job", One, [A, B]), "job-accepted/1"),
+        (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
+        (new FederationEvent.EpochBegun(At, new EpochName(One, Two, [A, B], One)), "epoch-begun/1"),
+        (new FederationEvent.OfferMade(At, Offer), "offer-made/1"),
+        (new FederationEvent.RoundCommitted(At, Record, Sum, [2], 3, [Head]) { Link = One }, "round-committed/1"),
+        (new FederationEvent.AttemptFailed(At, Id, JobFaults.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),
+        (new FederationEvent.LettersKept(At, [new Letter(A, 3, [Box], Bytes)]), "letters-kept/1"),
+        (new FederationEvent.ResultReleased(At, Result, IsFinal: true), "result-released/1"),
+        (new RoundEvent.DealersFixed(At, [new(Id, new(A, One, Two, [Bytes]), One, [Bytes])], [Gone]),
+            "dealers-fixed/1"),
+        (new RoundEvent.SurvivorsFixed(At, Sum, 3, [2], [Gone]), "survivors-fixed/1"),
+        (new SchedulerEvent.StudyProposed(At, Study), "study-proposed/1"),
+        (new SchedulerEvent.JobSubmitted(At, "job", Job) { Readers = [Two] }, "job-submitted/1"),
+        (new SchedulerEvent.ReaderApproved(At, One, Two), "reader-approved/1"),
         (new SchedulerEvent.AbortAsked(At, "job", "why"), "abort-asked/1"),
-        (new SchedulerEvent.JobEnded(At, "job", JobStage.Aborted, "why"), "job-ended/1"),
-        (new FederationEvent.RoundCommitted(At, Record) { Ledgers = [Head] }, "round-committed/1"),
-        (new FederationEvent.AttemptFailed(At, Id, HubFaults.TooFewHospitals, "few", [Gone]) { Ledgers = [Head] },
-            "attempt-failed/1"),
-        (new RoundEvent.KeysFixed(At, new AggregationEvent.KeysFixed(One, [Advert with { Ledger = Head }])),
-            "keys-fixed/1"),
-        (new MaskingEvent.MaskedReady(One, Spec, [A, B],
-            new Masked(One, A, One, Two, One) { Signature = Signature }) { Ledgers = [Head] }, "masked-ready/1"),
         (new SchedulerEvent.JobPaused(At, "job", "why"), "job-paused/1"),
         (new SchedulerEvent.JobResumed(At, "job"), "job-resumed/1"),
         (new SchedulerEvent.HospitalSuspended(At, A, "why"), "hospital-suspended/1"),
         (new SchedulerEvent.HospitalResumed(At, A), "hospital-resumed/1"),
-        (new MaskingEvent.ModelKnown(One, 3, Two, One, IsComputed: true) { Trained = Two }, "model-known/1"),
-        (new SchedulerEvent.StudyProposed(At, Study), "study-proposed/1"),
-        (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
-        (new FederationEvent.ResultSigned(At, new ResultEvidence(
-            new(new(One, MadeUpStudy.Plan([A]), "ada", Signature), new(Two, MadeUpStudy.Job, "ada", Signature), One,
-                Two),
-            [new ResultAnswer(A, ResultVerdict.Computed, "", One, Signature)], Members: [1, 2])), "result-signed/1"),
-        (new SchedulerEvent.StartChosen(At, "job", One), "start-chosen/1"),
-        (new SchedulerEvent.ModelDescribed(At, "job", """{"kind":"cox"}"""), "model-described/1"),
+        (new SchedulerEvent.WeightsKept(At, "job"), "weights-kept/1"),
+        (new SchedulerEvent.NewestModelAsked(At, "job"), "newest-model-asked/1"),
         (new SchedulerEvent.PatientsAdded(At, "job", 1000), "patients-added/1"),
-        (new SchedulerEvent.JobEnded(At, "job", JobStage.Failed, "why") { Fault = Failure }, "job-ended/1"),
+        (new SchedulerEvent.JobEnded(At, "job", JobStage.Failed, "why") { Fault = Failure, Signers = [A] },
+            "job-ended/1"),
         (new SchedulerEvent.LedgersWitnessed(At, [Head]), "ledgers-seen/1"),
-        (new SchedulerEvent.Snapshot(At,
-        [
-            new ScheduledJob("job", Job, At, JobStage.Failed, "why", IsToEnd: false)
-            {
-                Fault = Failure,
-                Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
-                GivenStart = One,
-                UploadBytes = 16,
-                Readers = [Two],
-                Model = One,
-                Repeats = 1,
-            },
-        ], [new(At, A, "why")], [Head], "job") { Studies = [new(At, Study)] }, "scheduler-snapshot/1"),
-        (new MaskingEvent.SessionsClosed("job"), "sessions-closed/1"),
-        (new SchedulerEvent.ReaderApproved(At, One, Two), "reader-approved/1"),
-        (new MaskingEvent.Snapshot([Head], [new(One, 3, Two, One, IsComputed: true)], [One], [new(One, 2, 1)],
-            Masked: [], Signed: [], Released: []), "hospital-snapshot/1"),
+        (new SchedulerEvent.Snapshot(At, [Scheduled], [new(At, A, "why")], [Head], "job") { Studies = [new(
+            At, Study)] },
+            "scheduler-snapshot/1"),
+        (new LedgersWitnessed([Head]), "heads-witnessed/1"),
     ];
 
     private static IEnumerable<int> Lines => Enumerable.Range(0, Golden.Length);
@@ -197,7 +168,7 @@ public sealed class JournalSerializerTests : ActorTest
     public void Every_kind_of_event_has_a_manifest_and_a_golden_line()
     {
         var kinds = typeof(FederationEvent).GetNestedTypes().Concat(typeof(RoundEvent).GetNestedTypes())
-            .Concat(typeof(MaskingEvent).GetNestedTypes()).Concat(typeof(SchedulerEvent).GetNestedTypes());
+            .Append(typeof(LedgersWitnessed)).Concat(typeof(SchedulerEvent).GetNestedTypes());
 
         var listed = HubJournal.Records.Manifests.Values.Concat(HospitalJournal.Records.Manifests.Values);
 
@@ -210,7 +181,7 @@ public sealed class JournalSerializerTests : ActorTest
     {
         foreach (var (@event, manifest) in Golden)
         {
-            var party = @event is MaskingEvent ? typeof(HospitalJournal) : typeof(HubJournal);
+            var party = @event is LedgersWitnessed ? typeof(HospitalJournal) : typeof(HubJournal);
             Assert.That(Sys.Serialization.FindSerializerFor(@event), Is.TypeOf(party), manifest);
         }
     }
@@ -220,7 +191,7 @@ public sealed class JournalSerializerTests : ActorTest
     {
         Assert.Throws<SerializationException>(() => new HubJournal(null!).ToBinary("text"));
         Assert.Throws<SerializationException>(() => Read([], "no-such/1"));
-        Assert.Throws<SerializationException>(() => Read([0xFF, 0xFF], "round-opened/1"));
+        Assert.Throws<SerializationException>(() => Read([0xFF, 0xFF], "offer-made/1"));
         Assert.Throws<SerializationException>(() =>
             Sys.Serialization.FindSerializerFor(new List<int>()).ToBinary(new List<int>()));
     }

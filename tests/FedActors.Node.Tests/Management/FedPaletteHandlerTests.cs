@@ -1,5 +1,4 @@
 using Akka.Actor;
-using FedActors.Core.Results;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Api;
 using FedActors.Hub.Jobs;
@@ -8,7 +7,6 @@ using FedActors.PetabridgeCmd;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using Petabridge.Cmd;
 using Host = Petabridge.Cmd.Host.PetabridgeCmd;
 
@@ -108,20 +106,16 @@ public sealed class FedPaletteHandlerTests : ActorTest
     {
         public Scheduler(JobStage stage, IActorRef asked)
         {
-            var record = new RoundRecord(
-                new RoundId("small", 1, 1), [new HospitalId("berlin"), new HospitalId("paris")], [], Digest.Of("m"u8));
-            var signed = new SignedJob(Study: default, MadeUpStudy.Job, "rita", Signature: default);
+            var record = new CommittedSum(new RoundId("small", 1, 1), [new("berlin"), new("paris")], []);
+            var signed = MadeUpStudy.Wrap(MadeUpStudy.Job);
             var job = new ScheduledJob("small", signed, At, stage, stage == JobStage.Done ? "its model" : "", false);
             Receive<SchedulerProtocol.ViewWanted>(wanted =>
             {
                 asked.Tell(wanted);
                 Sender.Tell(new SchedulerProtocol.View(
-                    [new SchedulerProtocol.JobView(job, stage, () => null)],
+                    [new SchedulerProtocol.JobView(job, stage)],
                         [new HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
-            var result = new JobResult("small", "train", ["berlin", "paris"]).ToBytes();
-            Receive<SchedulerProtocol.ResultWanted>(
-                _ => Sender.Tell(new BlobProtocol.Found(Digest.Of(result), [.. result])));
             Receive<SchedulerProtocol.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
                 : new SchedulerProtocol.Refused([])));

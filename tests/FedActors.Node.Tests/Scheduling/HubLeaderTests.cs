@@ -1,5 +1,4 @@
 using Akka.Actor;
-using FedActors.Analyses;
 using FedActors.Hub.Api;
 using FedActors.Hub.Cluster;
 using FedActors.Hub.Gateway;
@@ -28,8 +27,9 @@ public sealed class HubLeaderTests : VirtualTimeTest
             _claim();
         });
         _leader = Sys.ActorOf(HubLeader.Props(new HubLeader.Settings(
-            database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles())), identity,
-            TimeSpan.FromSeconds(30), Clock, AnalysisCatalog.BuiltIn.Create)));
+            database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles(Path.GetTempPath()))),
+            identity,
+            TimeSpan.FromSeconds(30), Clock)));
     }
 
     [Test]

@@ -1,14 +1,13 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Simulation.Federation;
 
 namespace FedActors.Node.Tests.Scheduling;
@@ -16,14 +15,11 @@ namespace FedActors.Node.Tests.Scheduling;
 /// <summary>Tests the scheduler and its Coordinators with hospitals that are connected but never answer.</summary>
 public sealed class JobSchedulerTests : ActorTest
 {
-    // A job that leaves its inputs open needs statistics. No hospital answers, so they do not end by themselves.
-    private const string Open = "inputs { x { scale = auto } }";
-
     private static readonly ImmutableArray<HospitalId> Hospitals =
         [.. SmallFederation.Hospitals.Select(name => new HospitalId(name))];
 
     private readonly PaperStudy _study = new(ThrowawayConsortium.Of(Hospitals).Hub);
-    private TestProbe _blobs = null!;
+    private TestProbe _gateway = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
     private Func<IActorRef> _open = null!;
 
@@ -31,14 +27,12 @@ public sealed class JobSchedulerTests : ActorTest
     public void Start()
     {
         var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), TimeProvider.System);
-        hospitals.Open(Sys.ActorOf(ApprovingGateway.Props(ActorRefs.Nobody)));
+        _gateway = CreateTestProbe();
+        hospitals.Open(Sys.ActorOf(ApprovingGateway.Props(_gateway)));
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
-        _blobs = CreateTestProbe();
-        _blobs.IgnoreMessages(message => message is BlobProtocol.Prune);
-        // A training alone stores its first model at once. The tests see from this that a job has begun.
         var hub = new HubServices(
-            hospitals, _blobs, new ModelCaches(), TimeProvider.System, _study.Hub, Plans.OnlyTraining);
+            hospitals, ActorRefs.Nobody, TimeProvider.System, new HubContext(hospitals, _study.Hub));
         _open = () => Sys.ActorOf(JobScheduler.Props(hub));
         _scheduler = _open();
         Accepted(new SchedulerProtocol.Propose(_study.Signed));
@@ -48,12 +42,11 @@ public sealed class JobSchedulerTests : ActorTest
     public void A_paused_job_keeps_no_other_job_waiting()
     {
         Submit("first");
-        _blobs.ExpectMsg<BlobProtocol.Put>();
+        ExpectBeginning("first");
         Accepted(new SchedulerProtocol.Pause("study.first", "maintenance"));
 
         Submit("second");
-
-        _blobs.ExpectMsg<BlobProtocol.Put>();
+        ExpectBeginning("second");
         Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused, JobStage.Running }));
     }
 
@@ -61,10 +54,10 @@ public sealed class JobSchedulerTests : ActorTest
     public async Task An_ended_job_keeps_no_actor_and_still_answers_questions()
     {
         Submit("small");
-        var start = _blobs.ExpectMsg<BlobProtocol.Put>();
-        var coordinator = _blobs.LastSender;
+        ExpectBeginning("small");
+        var coordinator = _gateway.LastSender;
         await WatchAsync(coordinator);
-        _blobs.Reply(new BlobProtocol.Missing(start.Name));
+        Accepted(new SchedulerProtocol.Abort("study.small", "A test."));
         await ExpectTerminatedAsync(coordinator);
 
         Assert.That(
@@ -108,41 +101,10 @@ public sealed class JobSchedulerTests : ActorTest
             _study.Sign(SmallFederation.JobText(job, model)) with { WithWeights = true };
     }
 
-    [Test]
-    public void A_job_is_read_once_however_often_somebody_looks()
-    {
-        Submit("small");
+    private void Submit(string job) => Accepted(_study.Sign(SmallFederation.JobText(job)));
 
-        var first = Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs[0].Run;
-
-        Assert.That(first, Is.Not.Null);
-        Assert.That(Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs[0].Run, Is.SameAs(first));
-    }
-
-    [Test]
-    public void A_job_that_leaves_its_inputs_open_is_still_one_job()
-    {
-        Submit("small", Open);
-
-        Accepted(new SchedulerProtocol.Pause("study.small", "maintenance"));
-
-        Assert.That(Stages(), Is.EqualTo(new[] { JobStage.Paused }));
-    }
-
-    [Test]
-    public void A_job_ends_if_its_model_is_damaged()
-    {
-        Submit("small");
-        var start = _blobs.ExpectMsg<BlobProtocol.Put>();
-        _blobs.Reply(new BlobProtocol.Missing(start.Name));
-
-        var ended = Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded());
-
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(ended.Reason, Does.StartWith(FileFaults.BlobDamaged.Code()));
-    }
-
-    private void Submit(string job, string keys = "") => Accepted(_study.Sign(SmallFederation.JobText(job, keys)));
+    private void ExpectBeginning(string job) => _gateway.FishForMessage<HospitalGateway.Say>(
+        say => (say.Message as EpochProtocol.HelloWanted)?.Id.Job == $"study.{job}");
 
     private void Accepted(object command) => Assert.That(Ask<SchedulerProtocol.Accepted>(command).WasNew, Is.True);
 

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
@@ -21,13 +19,12 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Hospitals);
     private TestProbe _gateway = null!;
-    private TestProbe _blobs = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public async Task BeginAJobWithNoise()
     {
-        (_gateway, _blobs) = (CreateTestProbe(), CreateTestProbe());
+        _gateway = CreateTestProbe();
         var hospitals = new RemoteHospitals(() => Hospitals, TimeSpan.FromMinutes(10), Clock);
         var approving = Sys.ActorOf(ApprovingGateway.Props(_gateway));
         hospitals.Open(approving);
@@ -35,7 +32,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         foreach (var hospital in Hospitals)
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
-            new HubServices(hospitals, _blobs, new ModelCaches(), Clock, study.Hub, Plans.OnlyTraining)));
+            new HubServices(hospitals, ActorRefs.Nobody, Clock, new HubContext(hospitals, study.Hub))));
         await _scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study.Signed));
         var job = SmallFederation.JobText(
             "noisy", "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
@@ -57,26 +54,23 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         var (old, @new) = (HeadOf(Hospitals[2], 5), HeadOf(Hospitals[2], 9));
         Answer(Hospitals[0], old);
         Answer(Hospitals[1], @new, HeadOf(Hospitals[0], 3) with { Hospital = Hospitals[2] });
-        _blobs.ExpectNoMsg(TimeSpan.FromMilliseconds(50));
+        _gateway.ExpectNoMsg(TimeSpan.FromMilliseconds(50));
         Answer(Hospitals[2]);
 
         Assert.That(OfferedTo(Hospitals[2]).Ledgers.Single().Head, Is.EqualTo(@new.Head));
     }
 
     [Test]
-    public async Task A_silent_hospital_blocks_no_job_and_its_late_answer_still_counts()
+    public async Task A_silent_hospital_blocks_no_job()
     {
-        Answer(Hospitals[0]);
+        Answer(Hospitals[0], HeadOf(Hospitals[1], 7));
         Answer(Hospitals[1]);
-        await Received(_scheduler);
-        Advance(TimeSpan.FromSeconds(10));
-        var first = _blobs.ExpectMsg<BlobProtocol.Put>();
 
-        Answer(Hospitals[2], HeadOf(Hospitals[1], 7));
-        // The scheduler writes the head before it tells the coordinator. Only a reply waits for that write.
+        // The scheduler writes the head before it goes on. Only a reply waits for that write.
         await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
+        Advance(TimeSpan.FromSeconds(10));
 
-        Assert.That(OfferedTo(Hospitals[1], first).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
+        Assert.That(OfferedTo(Hospitals[1]).Ledgers.Single().Head.Sequence, Is.EqualTo(7));
     }
 
     [Test]
@@ -93,18 +87,13 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private void Answer(HospitalId hospital, params SignedLedgerHead[] heads) =>
         _scheduler.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
 
-    private RoundProtocol.RoundOffered OfferedTo(HospitalId hospital, BlobProtocol.Put? first = null)
-    {
-        first ??= _blobs.ExpectMsg<BlobProtocol.Put>();
-        _blobs.Reply(new BlobProtocol.Stored(first.Name));
-        return Hospitals.Select(each => (each, Offer: Told<RoundProtocol.RoundOffered>(each)))
-            .Single(told => told.each == hospital).Offer;
-    }
+    private EpochProtocol.HelloWanted OfferedTo(HospitalId hospital) =>
+        Hospitals.ToDictionary(each => each, Told<EpochProtocol.HelloWanted>)[hospital];
 
     private TMessage Told<TMessage>(HospitalId hospital) =>
         (TMessage)_gateway.ExpectMsg<HospitalGateway.Say>(say => say.Hospital == hospital).Message;
 
     private SignedLedgerHead HeadOf(HospitalId hospital, long record) => SignedLedgerHead.By(
-        _consortium.SecurityOf(hospital, new MemorySpool()).Key, hospital, "ward",
+        _consortium.SecurityOf(hospital).Key, hospital, "ward",
         new LedgerHead(record, Digest.Of(BitConverter.GetBytes(record)), default));
 }

@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.TestKit;
-using FedActors.Core.Settings;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
@@ -25,20 +22,18 @@ public sealed class WaitingJobTests : VirtualTimeTest
     private Func<HospitalId, StudyProtocol.Answer, StudyProtocol.Answer?> _answer = (_, approval) => approval;
     private PaperStudy _study = null!;
     private IActorRef _gateway = ActorRefs.Nobody;
-    private TestProbe _blobs = null!;
     private IActorRef _scheduler = ActorRefs.Nobody;
 
     [SetUp]
     public void Start()
     {
-        _blobs = CreateTestProbe();
         _gateway = Sys.ActorOf(
             ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
         _study = new PaperStudy(ThrowawayConsortium.Of(_members).Hub);
         _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
         _hospitals.Open(_gateway);
         Hear();
-        var hub = new HubServices(_hospitals, _blobs, new ModelCaches(), Clock, _study.Hub, CreateAnalysis);
+        var hub = new HubServices(_hospitals, ActorRefs.Nobody, Clock, new HubContext(_hospitals, _study.Hub));
         _scheduler = Sys.ActorOf(JobScheduler.Props(hub));
         _scheduler.Tell(new SchedulerProtocol.Propose(_study.Signed), TestActor);
         ExpectMsg<SchedulerProtocol.Accepted>();
@@ -47,7 +42,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task An_exact_job_waits_for_an_absent_hospital_until_its_deadline_and_names_it()
     {
-        await SubmitAsync("exact");
+        await SubmitAsync("exact", "analysis = describe, patients = 0");
         await LookAsync();
         // The coordinator reads its journal on another thread, and then reports whom it needs.
         Assert.That(() => Jobs()[0].Job.Reason, Does.Contain("rome (away)").After(60_000, 50));
@@ -64,10 +59,9 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task A_job_that_an_absent_hospital_blocks_says_so_when_it_is_submitted()
     {
-        _answer = (_, approval) => approval with { NeedsAll = true };
+        var accepted = await SubmitAsync("small", needsAll: true);
 
-        Assert.That(
-            (await SubmitAsync("small")).Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
+        Assert.That(accepted.Notice, Does.Contain("all hospitals of the study").And.Contain("rome (away)"));
         await LookAsync();
         Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)"));
     }
@@ -125,14 +119,6 @@ public sealed class WaitingJobTests : VirtualTimeTest
         var job = Jobs()[0];
         Assert.That(job.Stage, Is.EqualTo(JobStage.Failed));
         Assert.That(job.Job.Reason, Does.Contain("requires 'rome'").And.Contain("start-from = small"));
-        Assert.That(job.Run, Is.Not.Null, "the next job starts from its model");
-    }
-
-    private static IAnalysis CreateAnalysis(JobContext job)
-    {
-        if (job.ShortName != "exact")
-            return Plans.OnlyTraining(job);
-        return new OlderThanMean().Create(job with { Settings = job.Settings.WithOwn(new OlderThanMeanSettings()) });
     }
 
     private async Task BeginsAsync(string job)
@@ -158,9 +144,10 @@ public sealed class WaitingJobTests : VirtualTimeTest
             _hospitals.Hear(hospital);
     }
 
-    private async Task<SchedulerProtocol.Accepted> SubmitAsync(string job, string keys = "")
+    private async Task<SchedulerProtocol.Accepted> SubmitAsync(string job, string keys = "", bool needsAll = false)
     {
-        var accepted = _scheduler.Ask<SchedulerProtocol.Accepted>(_study.Sign(SmallFederation.JobText(job, keys)));
+        var accepted = _scheduler.Ask<SchedulerProtocol.Accepted>(
+            _study.Sign(SmallFederation.JobText(job, keys), needsAll));
         // The answer waits for the scheduler's timer.
         while (!accepted.IsCompleted)
             await LookAsync();

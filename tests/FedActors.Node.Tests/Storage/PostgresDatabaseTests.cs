@@ -207,7 +207,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         var store = Sys.ActorOf(BlobStore.Props(PostgresDatabase.Open(Plan)));
         var (one, two) = (Bytes(1), Bytes(2));
         Put(store, one);
-        store.Tell(new BlobProtocol.Remove("sums", Digest.Of(one.AsSpan())), TestActor);
+        store.Tell(new BlobProtocol.Prune([new("1", [])]), TestActor);
         Put(store, two);
         store.Tell(new BlobProtocol.Get(Digest.Of(two.AsSpan())), TestActor);
         Assert.That(ExpectMsg<BlobProtocol.Found>().Bytes, Is.EqualTo(two));
@@ -301,7 +301,8 @@ public sealed class PostgresDatabaseTests : ActorTest
 
     private void Put(IActorRef store, ImmutableArray<byte> bytes)
     {
-        store.Tell(new BlobProtocol.Put(Digest.Of(bytes.AsSpan()), bytes), TestActor);
+        store.Tell(
+            new BlobProtocol.Put(Digest.Of(bytes.AsSpan()), new(bytes.AsSpan()), new($"{bytes[0]}", [])), TestActor);
         ExpectMsg<BlobProtocol.Stored>();
     }
 

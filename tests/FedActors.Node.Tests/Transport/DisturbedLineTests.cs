@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Core.Steps;
+using FedActors.Analyses.Models;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
+using FedActors.Hospital.Sessions;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
@@ -26,8 +27,8 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     // Time also passes while other threads train and mask. On a busy machine, a job took half an hour of it.
     private static readonly TimeSpan Patience = TimeSpan.FromDays(1);
 
-    // Enough for an offer, a model and an update of several pieces each.
-    private const int Features = 17_000;
+    // Each vector, each sum and the model travel as a file.
+    private static readonly ModelSettings Large = new() { Kind = ModelKind.Mlp, Hidden = [130, 130] };
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
     private readonly ConcurrentDictionary<Digest, ImmutableArray<byte>> _blobs = new();
@@ -38,46 +39,46 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     [Test]
     public async Task A_job_ends_with_the_undisturbed_model_and_one_commit_a_round([Values(1, 2, 3)] int seed)
     {
-        var plan = Plans.Small(features: Features, patients: 39, deadline: Patience);
-        var sites = Plans.Sites(3, features: Features);
+        var plan = Plans.Small(patients: 39, deadline: Patience);
+        plan = plan with { Train = plan.Train with { Model = Large } };
+        var sites = Plans.Sites(3);
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
         var consortium = ThrowawayConsortium.Of(cohort);
         var hospitals = new RemoteHospitals(() => cohort, Patience, Clock);
-        var files = new HospitalFiles();
+        var files = new HospitalFiles(Path.GetTempPath());
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
         hospitals.Open(gateway);
-        var models = new ModelCaches();
-        gateway.Tell(new HospitalGateway.Open(hospitals, models, Digest.Of("hub"u8), Epoch: 0));
-        var hub = new HubServices(
-            hospitals, Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs)), models, Clock, consortium.Hub,
-            Plans.OnlyTraining);
+        gateway.Tell(new HospitalGateway.Open(hospitals, Digest.Of("hub"u8), Epoch: 0));
+        var blobs = Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs));
+        var hub = new HubServices(hospitals, blobs, Clock, new HubContext(hospitals, consortium.Hub));
+        var permit = new PaperStudy(consortium.Hub).Allow(plan);
+        var stores = new List<IJobStore>();
         var actors = new List<IActorRef> { Sys.ActorOf(Coordinator.Props(hub, "coordinator"), "coordinator"), gateway };
         var lines = new List<LocalHub>();
         var disturbed = new int[3];
         foreach (var (site, index) in sites.Select((site, index) => (site, index)))
         {
-            var masked = new FileSpool(Path.Combine(_folder, "masked", $"{site.Hospital}"), isFlushed: false);
-            var security = consortium.SecurityOf(site.Hospital, masked);
-            var cache = new ModelCaches();
-            var own = new HospitalSite(site.Hospital, site.ToData(), security, Plans.OnlyTraining);
-            var agent = Sys.ActorOf(HospitalAgent.Props(own, cache));
+            var security = consortium.SecurityOf(site.Hospital);
+            var own =
+                new HospitalSite(site.Hospital, site.ToData(), security, Plans.OnlyTraining) { FixedPermit = permit };
+            stores.Add(own.Store);
+            var agent = Sys.ActorOf(HospitalAgent.Props(own));
             var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);
             lines.Add(line);
             var settings = new HubConnection.Settings(
                 site.Hospital, security.Key, () => consortium.Hub.Roster, line, SecureRandomSource.Instance, Clock);
             var downloads = Path.Combine(_folder, $"{site.Hospital}");
-            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, cache, downloads))]);
+            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, downloads))]);
         }
 
-        var start = new PaperStudy(consortium.Hub).Start(plan.Compile(), Plans.OnlyTraining);
+        var start = PaperStudy.Start(permit) with { SubmittedAt = Clock.GetUtcNow() };
         var told = await FollowAsync(actors, lines, start);
 
         Assert.That(told[^1], Is.InstanceOf<JobProtocol.JobFinished>(), string.Join(Environment.NewLine, told));
         Assert.That(told.OfType<JobProtocol.RoundReported>().Select(round => round.Record.Id.Round),
             Is.EqualTo(Enumerable.Range(1, plan.Train.Training.Rounds)));
-        Assert.That(((JobProtocol.JobFinished)told[^1]).Model, Is.EqualTo(await UndisturbedAsync(plan, sites)));
-        Assert.That(Directory.GetFiles(_folder, "*.masked", SearchOption.AllDirectories),
-            Has.Length.LessThanOrEqualTo(sites.Length), "Only the masked files of the last round may remain.");
+        Assert.That(stores.Select(store => Digest.Of(store.Read("study.small", JobFile.Model)![0])),
+            Is.All.EqualTo(await UndisturbedAsync(plan, sites)));
         TestContext.Progress.WriteLine(
             $"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");
         Assert.That(disturbed, Has.Some.Positive, "Not everything was disturbed.");

@@ -4,11 +4,11 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
@@ -25,8 +25,7 @@ namespace FedActors.Node.Tests.Transport;
 public sealed class HospitalPortTests : ActorTest
 {
     private readonly Office _office = new("berlin", "paris");
-    private readonly HospitalFiles _files = new();
-    private readonly ModelCaches _models = new();
+    private readonly HospitalFiles _files = new(Path.GetTempPath());
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
     private MemberIdentity _identity = null!;
     private HospitalPort _port = null!;
@@ -37,7 +36,7 @@ public sealed class HospitalPortTests : ActorTest
         _identity = _office.Open("hub");
         _port = await HospitalPort.OpenAsync(
             "127.0.0.1", _office.Port, _identity, TestActor, _files, _clock, Sys.Log);
-        _files.Open(_models);
+        _files.Open();
     }
 
     [TearDown]
@@ -153,18 +152,17 @@ public sealed class HospitalPortTests : ActorTest
     [Test]
     public async Task A_revoked_hospital_gets_no_more_of_a_model_that_is_on_its_way_and_no_other_answer()
     {
-        var model = GlobalModel.Of(new double[4_000_000]);
-        _models.Open("small").Add(model);
-        _files.Offer("small", new HospitalId("berlin"), model.Hash);
+        var model = Payload.Of(ByteString.Own(new byte[32_000_000])).Name();
+        _files.Offer(new HospitalId("berlin"), new RoundProtocol.StartSent(new RoundId("small", 1, 1), model));
         await using SslStream reading = await Connect("berlin"), waiting = await Connect("berlin");
         await AssertServed(waiting);
-        await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.Hash} HTTP/1.1\r\nHost: hub\r\n\r\n"));
+        await reading.WriteAsync(Encoding.ASCII.GetBytes($"GET /v1/files/{model.File} HTTP/1.1\r\nHost: hub\r\n\r\n"));
         Assert.That(await ReadSome(reading), Does.StartWith("HTTP/1.1 206"));
 
         _office.Federation.Revoke("berlin");
         AcceptNextFile();
 
-        Assert.That((await ReadAll(reading)).Length, Is.LessThan(model.Bytes / 2));
+        Assert.That((await ReadAll(reading)).Length, Is.LessThan(model.Length / 2));
         Assert.That(await Ask(waiting, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"),
             Does.StartWith("HTTP/1.1 403"));
     }

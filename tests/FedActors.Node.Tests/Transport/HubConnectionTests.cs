@@ -1,8 +1,6 @@
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Event;
-using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Gateway;
@@ -15,6 +13,7 @@ using FedActors.Runtime.Faults;
 using FedActors.Runtime.Transport;
 using FedActors.Simulation.Federation;
 using static FedActors.Runtime.Transport.SessionProtocol;
+using Hello = FedActors.Runtime.Transport.SessionProtocol.Hello;
 
 namespace FedActors.Node.Tests.Transport;
 
@@ -231,16 +230,17 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         var (offer, say) = (OfferOfUnknownModel(), await Attached());
         await say(offer);
-        await say(new RoundProtocol.RoundClosed(offer.Id, null));
+        await say(new RoundProtocol.AttemptClosed(offer.Id));
 
-        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.RoundClosed>());
+        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.AttemptClosed>());
     }
 
     [Test]
     public async Task A_hospital_keeps_its_partial_download_while_a_restarted_hub_offers_no_file()
     {
         var (offer, say) = (OfferOfUnknownModel(), await Attached());
-        var part = Path.Combine(_downloads.FullName, $"{offer.Model}.part");
+        var folder = _downloads.CreateSubdirectory($"{Digest.Of("small"u8)}"[..16]);
+        var part = Path.Combine(folder.FullName, $"{offer.Start.File}.part");
         await File.WriteAllTextAsync(part, "unkn");
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _hub.Fetch = _ =>
@@ -251,9 +251,9 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         await say(offer);
         await asked.Task.WaitAsync(Patience);
-        await say(new RoundProtocol.RoundClosed(offer.Id, null));
+        await say(new RoundProtocol.AttemptClosed(offer.Id));
 
-        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.RoundClosed>());
+        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.AttemptClosed>());
         Assert.That(part, Does.Exist);
     }
 
@@ -261,7 +261,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     public void A_session_cannot_be_replayed_after_thousands_of_others()
     {
         var (hub, roster) = (LedBy("first", epoch: 1), _consortium.Hub.Roster);
-        var key = _consortium.SecurityOf(Berlin, new MemorySpool()).Key;
+        var key = _consortium.SecurityOf(Berlin).Key;
         SessionProtocol.Envelope? first = null;
         for (var i = 0; i <= SessionAcceptor.NonceLimit; i++)
         {
@@ -286,8 +286,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
         Advance(TimeSpan.FromSeconds(3));
     }
 
-    private static RoundProtocol.RoundOffered OfferOfUnknownModel() =>
-        new(new RoundId("small", 1, 1), MadeUpStudy.Job, Digest.Of("unknown"u8), [Berlin]);
+    private static RoundProtocol.StartSent OfferOfUnknownModel() =>
+        new(new RoundId("small", 1, 1), new Payload(1_000_000, default, Digest.Of("unknown"u8)));
 
     // Returns a function that sends a message of the hub.
     private async Task<Func<IWireMessage, Task>> Attached()
@@ -306,10 +306,10 @@ public sealed class HubConnectionTests : VirtualTimeTest
     private void Connect(Func<HubConnection.Settings, HubConnection.Settings>? change = null)
     {
         var settings = new HubConnection.Settings(
-            Berlin, _consortium.SecurityOf(Berlin, new MemorySpool()).Key, () => _consortium.Hub.Roster, _hub,
+            Berlin, _consortium.SecurityOf(Berlin).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
         settings = change?.Invoke(settings) ?? settings;
-        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, new ModelCaches(), _downloads.FullName));
+        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, _downloads.FullName));
     }
 
     private SessionAcceptor LedBy(string node, long epoch) =>
@@ -363,9 +363,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         public Task FetchAsync(Download file, CancellationToken stop) => Fetch(stop);
 
-        public Task SendAsync(
-            Digest name, long from, long total, Func<long, CancellationToken, Task<ByteString>> pieceAt,
-            CancellationToken stop) => pieceAt(from, stop);
+        public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
+            Task.CompletedTask;
 
         public void Dispose() { }
     }

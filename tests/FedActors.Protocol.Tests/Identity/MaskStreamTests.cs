@@ -95,7 +95,7 @@ public class MaskStreamTests
             var keys = random.Next(peers * 32);
             var subtract = random.Next(peers).Select(b => b % 2 == 1).ToArray();
             var expected = Expected(vector, bits, keys, subtract);
-            MaskStream.Apply(vector, bits, keys, subtract);
+            MaskStream.Apply(tag: 0, vector, bits, keys, subtract);
             return vector.AsSpan().SequenceEqual(expected);
         }, iter: 60);
 
@@ -105,9 +105,9 @@ public class MaskStreamTests
         var random = new TestRandom(3);
         var vector = random.Next(40_004);
         var masked = (byte[])vector.Clone();
-        MaskStream.Apply(masked, 32, Key, [false]);
+        MaskStream.Apply(tag: 0, masked, 32, Key, [false]);
         Assert.That(masked, Is.Not.EqualTo(vector));
-        MaskStream.Apply(masked, 32, Key, [true]);
+        MaskStream.Apply(tag: 0, masked, 32, Key, [true]);
         Assert.That(masked, Is.EqualTo(vector));
     }
 
@@ -117,7 +117,7 @@ public class MaskStreamTests
         var vector = new byte[1 << 20];
         for (var i = 0; i < vector.Length; i += 4)
             vector[i] = 1;
-        MaskStream.Apply(vector, 32, Key, [false]);
+        MaskStream.Apply(tag: 0, vector, 32, Key, [false]);
 
         // Chi-square with 255 degrees of freedom: 1e-9 of all uniform samples exceed 400.
         // The low bit: six standard deviations.
@@ -133,10 +133,10 @@ public class MaskStreamTests
     [Test]
     public void Invalid_lengths_word_sizes_and_keys_are_refused()
     {
-        Assert.That(() => MaskStream.Apply(new byte[6], 32, Key, [false]), Throws.ArgumentException);
-        Assert.That(() => MaskStream.Apply(new byte[12], 64, Key, [false]), Throws.ArgumentException);
-        Assert.That(() => MaskStream.Apply(new byte[8], 16, Key, [false]), Throws.ArgumentException);
-        Assert.That(() => MaskStream.Apply(new byte[8], 32, Key.AsSpan(1), [false]), Throws.ArgumentException);
+        Assert.That(() => MaskStream.Apply(tag: 0, new byte[6], 32, Key, [false]), Throws.ArgumentException);
+        Assert.That(() => MaskStream.Apply(tag: 0, new byte[12], 64, Key, [false]), Throws.ArgumentException);
+        Assert.That(() => MaskStream.Apply(tag: 0, new byte[8], 16, Key, [false]), Throws.ArgumentException);
+        Assert.That(() => MaskStream.Apply(tag: 0, new byte[8], 32, Key.AsSpan(1), [false]), Throws.ArgumentException);
         Assert.That(() => MaskStream.Add(new byte[8], new byte[4], 32), Throws.ArgumentException);
     }
 
@@ -157,11 +157,13 @@ public class MaskStreamTests
         return aes.EncryptEcb(counters, PaddingMode.None)[..length];
     }
 
+    // The tag's 16 bytes, and then the words.
     private static byte[] Stream(byte[] key, int length)
     {
-        var stream = new byte[length];
-        MaskStream.Apply(stream, 32, key, [false]);
-        return stream;
+        var stream = new byte[Math.Max(length, 20)];
+        var tag = MaskStream.Apply(tag: 0, stream.AsSpan(16), 32, key, [false]);
+        BinaryPrimitives.WriteUInt128LittleEndian(stream, tag);
+        return stream[..length];
     }
 
     private static byte[] Expected(byte[] vector, int bits, byte[] keys, bool[] subtract)
@@ -169,7 +171,7 @@ public class MaskStreamTests
         var sum = (byte[])vector.Clone();
         for (var peer = 0; peer < subtract.Length; peer++)
         {
-            var stream = Counter(keys[(32 * peer)..(32 * peer + 32)], vector.Length);
+            var stream = Counter(keys[(32 * peer)..(32 * peer + 32)], 16 + vector.Length)[16..];
             for (var at = 0; at < sum.Length; at += bits / 8)
                 unchecked
                 {

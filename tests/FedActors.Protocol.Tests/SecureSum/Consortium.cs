@@ -1,63 +1,133 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 
-/// <summary>A coordinator and n hospitals with keys, as tests need them; every secret is drawn from the seed.</summary>
+/// <summary>The hospitals of one job, without actors. The test plays their hub. Two consortia with the same seed draw
+/// the same secrets, so one stands for a memory snapshot of the other.</summary>
 internal sealed class Consortium : IDisposable
 {
-    private readonly long _seed;
+    public static readonly Digest Job = Digest.Of("job"u8);
+
+    private readonly MadeUpStudy _study;
+    private long _serial;
 
     public Consortium(int hospitals, long seed = 1)
     {
-        _seed = seed;
-        var random = new TestRandom(seed * 1000);
-        CoordinatorKey = SiteKey.Create(random);
-        Ids = [.. Enumerable.Range(1, hospitals).Select(i => new HospitalId($"h{i:0000}"))];
-        Keys = Ids.ToImmutableDictionary(id => id, _ => SiteKey.Create(random));
-        Roster = new Roster(CoordinatorKey.Public,
-            Keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public)));
+        Ids = MadeUpStudy.NameHospitals(hospitals).Sort();
+        _study = new MadeUpStudy(Ids);
+        foreach (var (index, id) in Ids.Index())
+        {
+            Signers[id] = new Signer(id, _study.Keys[id], Roster, new TestRandom(1000 * seed + index));
+            Keys[id] = new JobKeys();
+        }
+        Shape = new SumShape(WordBits: 32, Words: 4, Thresholds.For(hospitals), Digest.Of("plan"u8));
+        BeginEpoch(Ids);
     }
-
-    public SiteKey CoordinatorKey { get; }
 
     public ImmutableArray<HospitalId> Ids { get; }
 
-    public ImmutableDictionary<HospitalId, SiteKey> Keys { get; }
+    public Roster Roster => _study.Roster;
 
-    public Roster Roster { get; }
+    public Dictionary<HospitalId, Signer> Signers { get; } = [];
 
-    public static Digest Name(string text) => Digest.Of(System.Text.Encoding.UTF8.GetBytes(text));
+    public Dictionary<HospitalId, JobKeys> Keys { get; } = [];
 
-    public static MaskingPolicy Policy { get; } = new(WithoutNoise: WithoutNoise.AnyHospitals);
+    public Dictionary<HospitalId, Epoch> Epochs { get; } = [];
 
-    /// <summary>The stricter rule: without noise, hospitals sign only a sum of all invited hospitals.</summary>
-    public static MaskingPolicy SameHospitals { get; } = new(WithoutNoise: WithoutNoise.SameHospitals);
+    /// <summary>What each hospital derives from its state. A test may change it between two hospitals.</summary>
+    public SumShape Shape { get; set; }
 
-    public static LocalView View { get; } = new(Name("model"), Name("plan"), null);
+    public static RoundId FirstRound { get; } = new("job", 1, 1);
 
-    /// <summary>Each hospital's generator, the same for the same seed, attempt and name.</summary>
-    public TestRandom RandomOf(HospitalId hospital, int attempt = 1) =>
-        new(_seed * 1_000_003 + Ids.IndexOf(hospital) * 101 + attempt);
+    public void Dispose() => _study.Dispose();
 
-    public RoundSpec Spec(int coordinates = 8, int wordBits = 32, int attempt = 1, int? corrupt = null, long round = 1,
-        int? cohort = null)
+    /// <summary>Words that differ from hospital to hospital, so that a sum shows whom it holds.</summary>
+    public long[] ValuesOf(HospitalId id) =>
+        [.. Enumerable.Range(1, Shape.Words).Select(word => (word % 2 == 0 ? word : -word) * (1L << Ids.IndexOf(id)))];
+
+    public long[] AddValues(IEnumerable<HospitalId> ids) =>
+        [.. Enumerable.Range(0, Shape.Words).Select(word => ids.Sum(id => ValuesOf(id)[word]))];
+
+    public KeyExchange Greet(HospitalId id, int lastRound = 0) =>
+        new(Signers[id], Job, lastRound, reviews: false, ledger: null);
+
+    public EpochProtocol.Keys Answer(KeyExchange exchange, IEnumerable<Hello> hellos)
     {
-        var invited = cohort is { } some ? Ids[..some] : Ids;
-        var thresholds = Thresholds.For(invited.Length, corrupt);
-        return new RoundSpec(
-            Name("training"), round, attempt, Roster.HashKeys(invited), View.Model, View.Task, Digest.Of([]), invited,
-            new RingSpec(wordBits, coordinates, coordinates - 1, 8, 1.0, 1000, 0),
-            thresholds, GraphSpec.For(thresholds), NoiseSpec.None,
-            new PhaseDeadlines(
-                TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(4)));
+        var id = exchange.Hello.Hospital;
+        return exchange.Answer(new EpochProtocol.Members(FirstRound, [.. hellos]), Ids, Keys[id], Signers[id]);
     }
 
-    public void Dispose()
+    public void BeginEpoch(ImmutableArray<HospitalId> members, int lastRound = 0)
     {
-        CoordinatorKey.Dispose();
-        foreach (var key in Keys.Values)
-            key.Dispose();
+        var exchanges = members.Select(id => Greet(id, lastRound)).ToList();
+        var parcels = exchanges.SelectMany(own => Answer(own, exchanges.Select(one => one.Hello)).Parcels)
+            .ToLookup(parcel => parcel.To);
+        foreach (var (id, exchange) in members.Zip(exchanges))
+        {
+            Epochs[id] = exchange.Complete([.. parcels[id]], Keys[id], Signers[id]);
+            exchange.Dispose();
+        }
+        _serial = 0;
     }
+
+    /// <summary>The next offer to all members of the first hospital's epoch.</summary>
+    public Offer MakeOffer(bool isGuarded = false)
+    {
+        var epoch = Epochs[Ids[0]];
+        return new Offer(FirstRound, epoch.Id, epoch.KeyId, ++_serial, isGuarded, Ids, epoch.Members);
+    }
+
+    public Seal CreateSeal(HospitalId id, Offer offer) => new(Keys[id].Find(offer.KeyId)!, offer, Shape);
+
+    public AttemptKeys Use(HospitalId id, Offer offer) => Epochs[id].Use(offer, CreateSeal(id, offer));
+
+    public Upload Mask(HospitalId id, Offer offer, long[]? values = null, SignedLedgerHead? note = null) =>
+        Use(id, offer).MaskDirectly(Encode(values ?? ValuesOf(id)), note);
+
+    public GuardedAttempt Guard(HospitalId id, Offer offer, long[]? values = null) =>
+        new(Use(id, offer), Encode(values ?? ValuesOf(id)), note: null, Signers[id].Random);
+
+    /// <summary>The sum of a direct attempt.</summary>
+    public SealedSum AddDirectly(Offer offer, Func<HospitalId, long[]>? values = null) =>
+        Add(offer, [.. offer.Invited.Select(id => Mask(id, offer, values?.Invoke(id)))]);
+
+    public SealedSum Add(Offer offer, IReadOnlyList<Upload> uploads, Unmasking? masks = null)
+    {
+        var sum = new VectorSum(Shape.WordBits, Shape.Bytes);
+        foreach (var upload in uploads)
+            sum.Add(upload.Vector);
+        if (masks is not null)
+            sum.Remove(masks);
+        return new SealedSum(offer, [.. uploads.Select(upload => upload.Contribution)], sum.ToVector());
+    }
+
+    /// <summary>What the first hospital reads; null if it refuses the sum.</summary>
+    public long[]? Open(SealedSum sum) => CreateSeal(Ids[0], sum.Offer).Open(sum) is { } words ? Decode(words) : null;
+
+    /// <summary>What the hub reads with a colluder's job key: the words of uploads without their pads.</summary>
+    public long[] RemovePads(params IEnumerable<(Seal Seal, Upload Upload)> uploads)
+    {
+        var words = new byte[Shape.Bytes];
+        using var pads = new Masks();
+        foreach (var (seal, upload) in uploads)
+        {
+            upload.Vector.Words.AddTo(words, Shape.WordBits);
+            pads.Subtract(seal.DerivePad(upload.Contribution));
+        }
+        pads.Apply(tag: 0, words, Shape.WordBits);
+        return Decode(words);
+    }
+
+    public long[] Decode(ReadOnlySpan<byte> words) => Shape.WordBits == 64
+        ? MemoryMarshal.Cast<byte, long>(words).ToArray()
+        : Array.ConvertAll(MemoryMarshal.Cast<byte, int>(words).ToArray(), word => (long)word);
+
+    private byte[] Encode(long[] values) => Shape.WordBits == 64
+        ? [.. values.SelectMany(BitConverter.GetBytes)]
+        : [.. values.SelectMany(value => BitConverter.GetBytes((int)value))];
 }

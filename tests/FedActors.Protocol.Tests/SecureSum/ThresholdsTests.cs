@@ -32,7 +32,6 @@ public class ThresholdsTests
                 Assert.That(2 * thresholds.Quorum, Is.GreaterThan(n + corrupt));
                 Assert.That(thresholds.Quorum, Is.LessThanOrEqualTo(n).And.GreaterThan(corrupt));
                 Assert.That(thresholds.MinSurvivors, Is.GreaterThanOrEqualTo(corrupt + 2).And.LessThanOrEqualTo(n));
-                Assert.That(thresholds.AtLeast(thresholds), Is.True);
             }
     }
 
@@ -46,14 +45,6 @@ public class ThresholdsTests
     }
 
     [Test]
-    public void Thresholds_with_any_weaker_or_impossible_number_are_not_accepted()
-    {
-        var own = Thresholds.For(10);
-        Assert.That((own with { Corrupt = 2 }).AtLeast(own), Is.False);
-        Assert.That((own with { Quorum = 6 }).AtLeast(own), Is.False);
-        Assert.That((own with { MinSurvivors = 6 }).AtLeast(own), Is.False);
-        Assert.That((own with { Hospitals = 11 }).AtLeast(own), Is.False);
-        Assert.That((own with { MinSurvivors = 11 }).AtLeast(own), Is.False, "can never be met");
-        Assert.That((own with { Quorum = 8, MinSurvivors = 8 }).AtLeast(own), Is.True);
-    }
+    public void The_colluders_that_shared_noise_assumes_raise_the_quorum() =>
+        Assert.That(Thresholds.Choose(6, least: 3, colluders: 2), Is.EqualTo(new Thresholds(6, 2, 5, 5)));
 }

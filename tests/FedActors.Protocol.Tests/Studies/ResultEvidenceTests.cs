@@ -9,7 +9,7 @@ namespace FedActors.Protocol.Tests.Studies;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class ResultEvidenceTests : IDisposable
 {
-    private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(2);
+    private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(3);
 
     private readonly MadeUpStudy _study = new(Hospitals);
     private readonly ResultClaim _claim;
@@ -22,8 +22,8 @@ public sealed class ResultEvidenceTests : IDisposable
     [Test]
     public void Genuine_signatures_stay_genuine_in_their_file()
     {
-        var signed = Sign(ResultVerdict.Computed);
-        signed = signed with { Answers = signed.Answers.Add(ResultAnswer.WithoutSignature(Hospitals[1], "Away.")) };
+        var signed = Sign(ResultVerdict.Computed, ResultVerdict.Computed);
+        signed = signed with { Answers = signed.Answers.Add(ResultAnswer.WithoutSignature(Hospitals[2], "Away.")) };
 
         var read = SignatureFile.Parse(new SignatureFile(signed).ToBytes()).Evidence;
 
@@ -37,7 +37,7 @@ public sealed class ResultEvidenceTests : IDisposable
     [TestCase("\"purpose\"", "\"purpose\": \"Another.\", \"purpose\"")]
     [TestCase("\"purpose\"", "\"approvedBy\": \"All.\", \"purpose\"")]
     [TestCase("\"result\": \"", "\"result\": \"x")]
-    [TestCase("signatures/2", "signatures/1")]
+    [TestCase("signatures/3", "signatures/2")]
     public void A_damaged_file_is_refused(string part, string replacement)
     {
         var text = Encoding.UTF8.GetString(new SignatureFile(Sign(ResultVerdict.Computed)).ToBytes());
@@ -50,11 +50,12 @@ public sealed class ResultEvidenceTests : IDisposable
     [Test]
     public void Nothing_can_be_changed_or_swapped_under_the_signatures()
     {
-        var signed = Sign(ResultVerdict.MissedLastSum);
+        var signed = Sign(ResultVerdict.Differs);
         var study = _claim.Study;
         var answer = signed.Answers[0];
         var otherStudy = SignedStudy.Sign(
             study.Federation, study.Plan with { Purpose = "?" }, "ada", _study.Researcher);
+        var otherJob = MadeUpStudy.Wrap(CompiledJob.Seal(MadeUpStudy.Job.Terms, "{ }"), study.Hash);
         ResultClaim[] claims =
         [
             _claim with { Result = Digest.Of([3]) },
@@ -63,9 +64,9 @@ public sealed class ResultEvidenceTests : IDisposable
             _claim with { Study = study with { Author = "nobody" } },
             _claim with { Study = otherStudy },
             _claim with { Study = otherStudy,
-                Job = SignedJob.Sign(otherStudy.Hash, MadeUpStudy.Job, "ada", _study.Researcher) },
+                Job = MadeUpStudy.Wrap(MadeUpStudy.Job, otherStudy.Hash).SignedBy(_study.Researcher) },
             _claim with { Job = _claim.Job with { Signature = answer.Signature } },
-            _claim with { Job = SignedJob.Sign(study.Hash, CompiledJob.Seal(MadeUpStudy.Job.Terms, "{ }"), "ada", _study.Researcher) },
+            _claim with { Job = otherJob.SignedBy(_study.Researcher) },
         ];
         ImmutableArray<ResultAnswer>[] answers =
         [
@@ -87,7 +88,12 @@ public sealed class ResultEvidenceTests : IDisposable
     {
         var study = SignedStudy.Sign(_study.Roster.Federation, _claim.Study.Plan, "former", _study.HubKey);
         var claim =
-            _claim with { Study = study, Job = SignedJob.Sign(study.Hash, MadeUpStudy.Job, "ada", _study.Researcher) };
+            _claim with
+            {
+                Study = study,
+                Job = MadeUpStudy.Wrap(MadeUpStudy.Job, study.Hash).SignedBy(
+                _study.Researcher)
+            };
 
         var signed = new ResultEvidence(claim, [_study.Sign(claim, Hospitals[0], ResultVerdict.Computed)], []);
 
@@ -100,10 +106,10 @@ public sealed class ResultEvidenceTests : IDisposable
         $"{Sign(ResultVerdict.Computed, ResultVerdict.Differs).FindDispute()}", Does.StartWith("FA-8210: h2 computed"));
 
     [Test]
-    public void Participation_alone_confirms_no_result()
+    public void One_hospital_alone_cannot_confirm_a_result()
     {
-        Assert.That(Sign(ResultVerdict.Computed).FindLackOfSigners(), Is.Null);
-        Assert.That(Sign(ResultVerdict.MissedLastSum).FindLackOfSigners()?.Number,
+        Assert.That(Sign(ResultVerdict.Computed, ResultVerdict.Computed).FindLackOfSigners(), Is.Null);
+        Assert.That(Sign(ResultVerdict.Computed, ResultVerdict.Differs).FindLackOfSigners()?.Number,
             Is.EqualTo(StudyFaults.ResultNotSigned));
         Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(StudyFaults.ResultNotSigned));
     }

@@ -1,6 +1,7 @@
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Runtime.Tests.Transport;
@@ -53,7 +54,8 @@ public sealed class OutboxTests
     [Test]
     public void Closing_a_round_drops_its_offer_and_keeps_its_other_messages()
     {
-        _hub.Add(1, new RoundProtocol.RoundOffered(new("small", 1, 1), MadeUpStudy.Job, Digest.Of("model"u8), []));
+        var offer = new Offer(new("small", 1, 1), Epoch: default, KeyId: default, Serial: 1, IsGuarded: false, [], []);
+        _hub.Add(1, new RoundProtocol.Offered(offer, OfferStage.Usual));
         _hub.Add(1, Say(2));
         _hub.Close(1);
 

@@ -6,7 +6,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 using Google.Protobuf;
@@ -174,11 +173,12 @@ public sealed class WireSerializerTests : ActorTest
     [Test]
     public void A_missing_property_that_no_constructor_takes_is_refused_too()
     {
-        // Both have a session as field 1, and only one of them has a signature.
-        var unsigned = WireSerializer.Write(new SessionProtocol.Broken(Digest.Of([1])));
+        var mail = WireSerializer.Write(new SessionProtocol.Mail([]) { MembersVersion = 7 });
+        var manifest = WireSerializer.ManifestOf(new SessionProtocol.Mail([]));
 
-        Assert.That(() => WireSerializer.Read("masked-wanted/1", unsigned),
-            Throws.InstanceOf<SerializationException>().With.Message.Contains("MaskedWanted.Signature"));
+        Assert.That(() => WireSerializer.Read(manifest, mail), Throws.Nothing);
+        Assert.That(() => WireSerializer.Read(manifest, []),
+            Throws.InstanceOf<SerializationException>().With.Message.Contains("Mail.MembersVersion"));
     }
 
     [Test]
@@ -217,24 +217,25 @@ public sealed class WireSerializerTests : ActorTest
     public void A_message_that_would_not_fit_a_frame_is_refused_where_it_is_sent()
     {
         var serializer = new WireSerializer((ExtendedActorSystem)Sys);
-        var sum = new RoundProtocol.SumPublished(new RoundId("job", 1, 1), [.. new byte[WireSerializer.FrameBytes]]);
+        var sum = new RoundProtocol.StartSent(new RoundId("job", 1, 1), Fill(WireSerializer.FrameBytes));
 
         Assert.That(() => serializer.ToBinary(sum),
             Throws.InstanceOf<SerializationException>().With.Message.Contains("in pieces"));
-        Assert.That(serializer.ToBinary(sum with { Residues = [.. new byte[SessionProtocol.PieceBytes]] }),
-            Has.Length.LessThan(128_000));
+        Assert.That(serializer.ToBinary(sum.With(Fill(SessionProtocol.PieceBytes))), Has.Length.LessThan(128_000));
+
+        static Payload Fill(int bytes) => Payload.Of(new(new byte[bytes]));
     }
 
     [Test]
     public void A_job_that_crossed_the_wire_has_the_hash_it_had()
     {
-        var job = MadeUpStudy.Job with { Start = new JobStart(Digest.Of("weights"u8), "{}", NominalPatients: 60) };
-        var offer = new RoundProtocol.RoundOffered(new RoundId("small", 1, 1), job, default, [new HospitalId("a")]);
+        var job = MadeUpStudy.Wrap(MadeUpStudy.Job);
+        var relayed = new StudyProtocol.JobRelayed(job);
 
-        var read = (RoundProtocol.RoundOffered)WireSerializer.Read("round-offered/1", WireSerializer.Write(offer));
+        var read = (StudyProtocol.JobRelayed)WireSerializer.Read("job-relayed/1", WireSerializer.Write(relayed));
 
         Assert.That(read.Job.Hash, Is.EqualTo(job.Hash));
-        Assert.That(read.Job.IsIntact, Is.True);
+        Assert.That(read.Job.Job.IsIntact, Is.True);
     }
 
     [TestCase(999, ExitCode.Failed)]

@@ -1,10 +1,13 @@
+using System.Text;
 using FedActors.Core.Faults;
+using FedActors.Core.Results;
 using FedActors.Hospital.Faults;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -33,6 +36,7 @@ internal sealed class FaultSimulator : IDisposable
     private readonly List<SiteKey> _keys = [];
     private readonly Operator _operator;
     private readonly SiteKey _researcher;
+    private readonly HybridKey _reader;
 
     /// <param name="scenario">Null: the seed chooses one.</param>
     /// <param name="trace">Gets every line of the history.</param>
@@ -44,19 +48,21 @@ internal sealed class FaultSimulator : IDisposable
         Faults = Scenario.Faults;
         Invariants = new Invariants(this);
         Network = new Network(this);
+        Liar = new Liar(this);
         Database = new HubDatabase(Invariants);
         _operator = new Operator(this);
         var hubKey = CreateKey();
         var keys = Scenario.Hospitals.ToDictionary(hospital => hospital, _ => CreateKey());
         var members = keys.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Public));
         _researcher = CreateKey();
-        Person[] people = [new(Researcher, Role.Researcher, _researcher.Public)];
+        _reader = HybridKey.Draw(new SeededSource(Time.DrawSeed()));
+        var reader = ReaderKey.Sign(_reader.Public, _researcher);
+        Person[] people = [new(Researcher, Role.Researcher, _researcher.Public) { Reader = reader }];
         Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members) { People = [.. people] });
         Studies = Scenario.PlanStudies().ToDictionary(
             study => study.Name, study => SignedStudy.Sign(federation: default, study, Researcher, _researcher));
-        var agreements = new SharedAgreements();
         foreach (var (hospital, key) in keys)
-            Hospitals.Add(hospital, new HospitalNode(this, hospital, key, agreements));
+            Hospitals.Add(hospital, new HospitalNode(this, hospital, key));
     }
 
     public Timeline Time { get; }
@@ -70,6 +76,11 @@ internal sealed class FaultSimulator : IDisposable
     public Invariants Invariants { get; }
 
     public Network Network { get; }
+
+    public Liar Liar { get; }
+
+    /// <summary>The writes at which a node could have died.</summary>
+    public int Writes { get; private set; }
 
     public HubDatabase Database { get; }
 
@@ -98,6 +109,7 @@ internal sealed class FaultSimulator : IDisposable
             FinishJobs();
             RepeatFailedJobs();
             CheckIdle();
+            Invariants.HubView.CheckBlindness();
         }
         catch (Exception e)
         {
@@ -109,7 +121,30 @@ internal sealed class FaultSimulator : IDisposable
         }
     }
 
-    public void Dispose() => _keys.ForEach(key => key.Dispose());
+    public void Dispose()
+    {
+        _keys.ForEach(key => key.Dispose());
+        _reader.Dispose();
+    }
+
+    /// <summary>Whether the node that is writing now dies.</summary>
+    public bool DiesAtWrite()
+    {
+        var isFatal = ++Writes == Scenario.FatalWrite;
+        HasHadFaults |= isFatal;
+        return isFatal || Strikes(Faults.KillAtWrite);
+    }
+
+    public void Kill(Node writer, string when)
+    {
+        Node[] victims = Scenario.KillsAll ? [Hub, .. Hospitals.Values] : [writer];
+        foreach (var node in victims)
+            node.Kill(when);
+    }
+
+    /// <summary>What the researcher can decrypt of a result; null if she can decrypt nothing.</summary>
+    public JobOutcome? Open(ReleasedResult result) =>
+        result.Open(_researcher.Public.Hash, _reader) is var (_, bytes) ? JobOutcome.Parse(bytes) : null;
 
     /// <summary>Whether a fault of this probability happens now.</summary>
     public bool Strikes(double probability)
@@ -123,7 +158,10 @@ internal sealed class FaultSimulator : IDisposable
     public SchedulerProtocol.Submit Sign(string job)
     {
         var compiled = Scenario.Jobs.Single(one => one.Terms.Name == job);
-        return new(SignedJob.Sign(Studies[compiled.Terms.Study].Hash, compiled, Researcher, _researcher), $"{job}.conf");
+        var outline = Scenario.Open(compiled.Terms.FullName).Outline;
+        var needsAll = !outline.HasNoise && Scenario.WithoutNoise == WithoutNoise.SameHospitals;
+        var signed = new SignedJob(Studies[compiled.Terms.Study].Hash, compiled, outline, needsAll, Researcher);
+        return new(signed.SignedBy(_researcher), $"{job}.conf");
     }
 
     public void StartLeader()
@@ -146,6 +184,9 @@ internal sealed class FaultSimulator : IDisposable
         var parts = line.Template.Split('{', '}');
         Invariants.Require(parts.Length / 2 == line.Values.Length, $"The values do not fit '{line.Template}'.");
         var text = string.Concat(parts.Select((part, index) => index % 2 == 0 ? part : $"{line.Values[index / 2]}"));
+        Invariants.Require(!text.Contains(OwnFaults.Unexpected.Code(), StringComparison.Ordinal), text);
+        if (actor.Node is HubNode)
+            Invariants.HubView.Note(Encoding.UTF8.GetBytes(text));
         if (line.Severity == Severity.Debug)
             return;
         Time.Note($"{actor} logs: {text}");
@@ -207,27 +248,36 @@ internal sealed class FaultSimulator : IDisposable
         {
             RunUntil(Time.Elapsed + TimeSpan.FromSeconds(16));
             _operator.Restore();
-            var open = Scenario.Jobs.Select(job => job.Terms.FullName).Except(Invariants.Ends.Keys);
+            var open = ListUnended();
             Invariants.Require(Time.Elapsed < end, $"These jobs do not end: {string.Join(", ", open)}.");
         }
-        while (Invariants.Ends.Count < Scenario.Jobs.Length);
+        while (ListUnended().Any());
     }
+
+    // The hub refuses a job whose earlier job has ended without a result.
+    private IEnumerable<string> ListUnended() =>
+        from job in Scenario.Jobs.Select(job => job.Terms)
+        where !Invariants.Ends.ContainsKey(job.FullName)
+        where job.EarlierJob is null || Invariants.Submitted.Contains(job.FullName)
+            || Invariants.Ends.GetValueOrDefault(job.EarlierJob)?.Stage is null or JobStage.Done
+        select job.FullName;
 
     private void RepeatFailedJobs()
     {
         RunUntil(Time.Elapsed + TimeSpan.FromSeconds(30));
-        var unlucky = Scenario.Jobs.Select(job => job.Terms).Where(job => !IsFinal(Invariants.Ends[job.FullName]));
+        var unlucky = Scenario.Jobs.Select(job => job.Terms)
+            .Where(job => !Invariants.Ends.TryGetValue(job.FullName, out var end) || !IsFinal(end));
         Invariants.Require(HasHadFaults || Invariants.Failures.All(IsAboutPolicy), "An attempt failed without a fault.");
         foreach (var job in unlucky.ToList())
         {
+            // The earlier job can end for good, before it has a model.
+            if (job.EarlierJob is { } earlier && Invariants.Ends[earlier].Stage != JobStage.Done)
+                continue;
             _operator.Submit(job.Name);
             FinishJobs();
             var end = Invariants.Ends[job.FullName];
-            // A renewed snapshot can end the earlier job for good, before it has a model.
-            var hasNoStart = end.Fault?.Number == JobFaults.NoModelToStartFrom
-                && Invariants.Ends[job.EarlierJob!].Fault?.Number == StudyFaults.JobRunsOnce;
             Invariants.Require(
-                IsFinal(end) || hasNoStart, $"Job {job.FullName} fails again, without any fault: {end.Reason}");
+                IsFinal(end) || Liar.HasLied, $"Job {job.FullName} fails again, without any fault: {end.Reason}");
         }
     }
 

@@ -37,6 +37,65 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
+    public void A_hub_that_lies_in_every_third_message_makes_no_hospital_fold_a_false_sum([Range(1, 6)] int seed)
+    {
+        CompiledJob[] jobs = [Scenario.Train("first"), Scenario.Exact("exact"), Scenario.Noisy("shared-noise")];
+
+        var run = Run((ulong)seed, new Scenario(Scenario.Name(5), [.. jobs], new FaultRates(Lie: 0.3)));
+
+        Assert.That(run.Liar.HasLied);
+        Assert.That(run.Invariants.HubView.CountSecrets(), Is.Positive);
+    }
+
+    [Test]
+    public void A_direct_round_takes_two_trips_one_flush_at_each_node_and_no_key_agreement()
+    {
+        var lines = new List<string>();
+        var scenario =
+            Calm with { Jobs = [Scenario.Train("job", rounds: 4)], WithoutNoise = WithoutNoise.SameHospitals };
+
+        var run = Run(1, scenario, lines.Add);
+
+        var round = lines.SkipWhile(line => !line.Contains("Round 1 is committed"))
+            .TakeWhile(line => !line.Contains("Round 2 is committed")).ToList();
+        var toHospitals = round.Where(line => line.Contains("/agent gets") && line.Contains(" from hub"));
+        var toHub = round.Where(line => line.Contains(" hub1/") && line.EndsWith("/agent", StringComparison.Ordinal));
+        Assert.That(toHospitals, Has.Exactly(4).Items.And.All.Contains("gets Offered"));
+        Assert.That(toHub.Where(line => !line.Contains("gets Reported")),
+            Has.Exactly(4).Items.And.All.Contains("Upload"));
+        Assert.That(round.Where(line => line.Contains("flushes its journal")), Has.One.Items.And.All.Contains("hub1/"));
+        var entries = run.Hospitals.Values.Select(one => one.Releases.Entries.Count(entry => entry.Round == 2));
+        Assert.That(entries, Is.All.EqualTo(1));
+
+        // The keys, the model and the result twice. No round writes a job's file.
+        Assert.That(run.Hospitals.Values.Select(hospital => hospital.Store.Writes), Is.All.EqualTo(4));
+    }
+
+    [Test, Category("Slow")]
+    public void A_kill_at_any_write_leaves_the_result_unchanged([Values] bool killsAll)
+    {
+        var job = Scenario.Train("job", rounds: 2);
+        var scenario = Calm with { Jobs = [job], WithoutNoise = WithoutNoise.SameHospitals, KillsAll = killsAll };
+        var undisturbed = Run(1, scenario);
+
+        for (var write = 1; write <= undisturbed.Writes; write++)
+        {
+            var run = Run(1, scenario with { FatalWrite = write });
+            Assert.That(run.Invariants.Results, Is.EqualTo(undisturbed.Invariants.Results), $"write {write}");
+            Assert.That(run.Invariants.Ends.Values.Single().Stage, Is.EqualTo(JobStage.Done), $"write {write}");
+        }
+    }
+
+    [Test]
+    public void The_hub_keeps_no_large_sum_of_a_job_that_is_done()
+    {
+        var run = Run(1, Calm with { Jobs = [Scenario.Program("program-3")] });
+
+        Assert.That(ListRounds(run, "program-3").Select(round => round.BytesDown), Is.All.GreaterThan(4 << 16));
+        Assert.That(run.Database.CountBlobs(), Is.EqualTo(1), "only the encrypted model");
+    }
+
+    [Test]
     public void Short_jobs_finish_during_one_long_round_of_another_job()
     {
         var network = Scenario.WithDeadline(Scenario.Train("network", rounds: 1), TimeSpan.FromMinutes(15));
@@ -93,7 +152,7 @@ public sealed class FaultSimulatorTests
         Assert.That(ListRounds(run, "long").Select(round => round.Dropped.Single().Number),
             Has.Exactly(Scenario.MostRounds).EqualTo(HospitalFaults.RoundsAbovePolicy));
         Assert.That(run.HubWarnings, Has.One.Contains("FA-6015"));
-        Assert.That(lines.Count(line => line.Contains("h1/agent gets RoundOffered")), Is.InRange(1, 2));
+        Assert.That(lines.Count(line => line.Contains("h1/agent gets Offered")), Is.InRange(1, 2));
     }
 
     [Test]
@@ -194,7 +253,7 @@ public sealed class FaultSimulatorTests
         return simulator;
     }
 
-    private static IEnumerable<RoundRecord> ListRounds(FaultSimulator run, string job) =>
+    private static IEnumerable<CommittedSum> ListRounds(FaultSimulator run, string job) =>
         run.Database.Open(SchedulerMachine.NameJournal(Scenario.Qualify(job)))
             .Events.OfType<FederationEvent.RoundCommitted>()
             .Select(committed => committed.Record);

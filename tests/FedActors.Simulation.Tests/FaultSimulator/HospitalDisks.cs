@@ -1,5 +1,8 @@
+using System.Collections.Immutable;
 using FedActors.Core.Privacy;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
@@ -51,22 +54,26 @@ internal sealed class SimulatedLedger(FaultSimulator world, string scope) : ISto
     }
 }
 
-/// <summary>A spool whose writes can fail.</summary>
-internal sealed class SimulatedSpool(FaultSimulator world) : ISpool
+/// <summary>A hospital's files of its jobs. Writes can fail.</summary>
+internal sealed class SimulatedStore(FaultSimulator world) : IJobStore
 {
-    private readonly ISpool _disk = RealFormats.CreateSpool();
+    private readonly MemoryJobStore _disk = new();
 
-    public void Write(Digest name, byte[] bytes)
+    public int Writes { get; private set; }
+
+    public ImmutableArray<string> ListJobs() => _disk.ListJobs();
+
+    public IReadOnlyList<byte[]>? Read(string job, JobFile file) => _disk.Read(job, file);
+
+    public void Write(string job, JobFile file, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
         if (world.Strikes(world.Faults.WriteFailure))
-            throw new IOException("The disk is full.");
-        _disk.Write(name, bytes);
+            throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable, "The disk is full.", "", ""));
+        if (file == JobFile.Keys)
+            world.Invariants.HubView.NoteKeys(parts[0].Span);
+        Writes++;
+        _disk.Write(job, file, parts);
     }
 
-    public byte[]? Read(Digest name) => _disk.Read(name);
-
-    public IEnumerable<ByteString> Read(Digest name, int offset, int size, int most) =>
-        _disk.Read(name, offset, size, most);
-
-    public void Remove(Digest name) => _disk.Remove(name);
+    public void Delete(string job, JobFile file) => _disk.Delete(job, file);
 }

@@ -5,6 +5,7 @@ using FedActors.Core.Studies;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -13,26 +14,29 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
-/// <summary>A hospital's node. Its journal, spool, ledger and release record survive a kill.</summary>
-internal sealed class HospitalNode : Node
+/// <summary>A hospital's node. Its journal, job files, ledger and release record survive a kill.</summary>
+internal sealed class HospitalNode : Node, IFoldCache
 {
     private HospitalSite _site;
     private SitePrivacy? _told;
     private StudyBook? _toldBook;
 
-    public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key, SharedAgreements agreements) : base(world)
+    public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key) : base(world)
     {
         Id = id;
         Journal = new Journal(world.Invariants);
         var scenario = world.Scenario;
         Ledger = new SimulatedLedger(world, $"{id}");
         var random = new SeededSource(world.Time.DrawSeed());
-        var masking = new MaskingPolicy(WithoutNoise: scenario.WithoutNoise);
-        var security = new SiteSecurity(key, world.Identity.Roster, masking, random, new SimulatedSpool(world), agreements);
+        var security = new SiteSecurity(key, world.Identity.Roster, random, scenario.WithoutNoise);
+        Store = new SimulatedStore(world);
         Officer = new Officer(world, id);
         _site = new HospitalSite(id, new MadeUpData(id), security, Scenario.Analyse)
         {
             Releases = Releases,
+            Store = Store,
+            Folds = this,
+            KeepResult = (job, result) => world.Invariants.CheckResult(job, result),
             Studies = new SiteStudies(Officer, new StudyReader(Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
@@ -56,7 +60,10 @@ internal sealed class HospitalNode : Node
 
     public MemoryReleases Releases { get; } = new();
 
-    public ModelCaches Models { get; private set; } = new();
+    public SimulatedStore Store { get; }
+
+    // This hospital shares nothing. The checks only watch it fold.
+    JobHistory? IFoldCache.Newest => null;
 
     /// <summary>Null while the node runs.</summary>
     public TimeSpan? DownSince { get; private set; }
@@ -73,7 +80,6 @@ internal sealed class HospitalNode : Node
 
     public override void Start()
     {
-        Models = new ModelCaches();
         DownSince = null;
         base.Start();
         World.Network.RepeatQuestions(this);
@@ -100,6 +106,17 @@ internal sealed class HospitalNode : Node
         return new HospitalMachine.PolicyChanged(_told, input);
     }
 
+    JobHistory IFoldCache.Begin(Func<JobHistory> begin) => begin();
+
+    JobHistory? IFoldCache.Fold(JobHistory before, SealedSum sum, Func<JobHistory?> fold)
+    {
+        var next = fold();
+
+        // The session catches every exception, so the check is a move of its own.
+        World.Time.After(TimeSpan.Zero, () => World.Invariants.CheckFold(this, before, sum, next));
+        return next;
+    }
+
     public override void CarryOut(SimulatedActor actor, Effect effect)
     {
         switch (effect)
@@ -107,15 +124,8 @@ internal sealed class HospitalNode : Node
             case HospitalMachine.StartTrainer start:
                 actor.Adopt(start.Child, new Trainer(this, start.Child.Name, actor));
                 break;
-            case HospitalMachine.StartMasker start:
-                actor.Adopt(start.Child, new Masker(this, actor));
-                break;
-            case HospitalMachine.UploadMasked upload:
-                foreach (var chunk in HospitalMachine.ReadMasked(upload, _site))
-                    World.Send(actor, actor.Find(upload.To)!, chunk, actor);
-                break;
-            case HospitalMachine.DeleteMasked delete:
-                _site.Security.Spool.Remove(delete.Session);
+            case HospitalMachine.StartSessions start:
+                actor.Adopt(start.Child, new Sessions(this, actor));
                 break;
             case HospitalMachine.StartInbox start:
                 actor.Adopt(start.Child, new Inbox(this, actor));
@@ -129,7 +139,7 @@ internal sealed class HospitalNode : Node
     {
         _told = null;
         _toldBook = null;
-        return new(this, "agent", parent: null, () => new HospitalMachine(_site, Models), Journal);
+        return new(this, "agent", parent: null, () => new HospitalMachine(_site), Journal);
     }
 
     protected override void Restart()
@@ -151,7 +161,7 @@ internal sealed class HospitalNode : Node
         private readonly JobTrainer _trainer = new(hospital._site, _ => { });
         private JobTrainer.Train? _task;
 
-        public bool RunsProgram => _task is { Offer.AsksOnly: false, Round.Run.Limits.RunsProgram: true };
+        public bool RunsProgram => _task is { AsksOnly: false, HasVector: false, Round.Run.Limits.RunsProgram: true };
 
         protected override void Receive(object message, Mailbox? sender)
         {
@@ -166,16 +176,24 @@ internal sealed class HospitalNode : Node
             var charges = hospital.Ledger.Charges;
             var result = _trainer.RunAsync(task).AsTask().Result;
             charges = hospital.Ledger.Charges - charges;
-            Invariants.Require(charges == 0 || !task.Offer.AsksOnly, $"{hospital} paid for a question.");
+            Invariants.Require(charges == 0 || !task.AsksOnly, $"{hospital} paid for a question.");
             if (result is JobTrainer.Trained trained)
                 hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
-            var longest = result is JobTrainer.Trained ? hospital.World.Scenario.LongestWork(task.Round.Run) : 0.1;
+            if (result is JobTrainer.Trained && hospital.World.DiesAtWrite())
+            {
+                hospital.World.Kill(hospital, "after a write of its release record");
+                return;
+            }
+
+            var longest = result is JobTrainer.Trained { Update: not null }
+                ? hospital.World.Scenario.LongestWork(task.Round.Run)
+                : 0.1;
             Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
             {
                 _task = null;
                 // A trainer may notice too late that its round is over.
                 var isCancelled = task.Stop.IsCancellationRequested && Time.Chance(0.5);
-                Parent!.Post(isCancelled ? new JobTrainer.Cancelled(task.Offer) : result, this);
+                Parent!.Post(isCancelled ? new JobTrainer.Cancelled(task) : result, this);
                 Finish();
             });
         }
@@ -193,11 +211,18 @@ internal sealed class HospitalNode : Node
         });
     }
 
-    private sealed class Masker(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "masker", agent)
+    private sealed class Sessions(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "sessions", agent)
     {
         protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
         {
-            Parent!.Post(((MaskingTask)message).Run(), this);
+            var writes = hospital.Store.Writes;
+            var outcome = ((SessionTask)message).Run();
+            if (hospital.Store.Writes > writes && hospital.World.DiesAtWrite())
+            {
+                hospital.World.Kill(hospital, "after a write of a job's file");
+                return;
+            }
+            Parent!.Post(outcome, this);
             Finish();
         });
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
@@ -18,6 +17,8 @@ internal sealed class HubDatabase(Invariants invariants)
 
     public int Epoch { get; set; }
 
+    public int CountBlobs() => _blobs.Count;
+
     public Journal Open(string id)
     {
         _journals.TryAdd(id, new Journal(invariants));
@@ -28,9 +29,10 @@ internal sealed class HubDatabase(Invariants invariants)
 
     public void Put(BlobProtocol.Put put)
     {
-        Prune(put.Models! with { Needed = put.Models.Needed.Add(put.Name) });
-        _owned.Add((put.Models.Journal, put.Name));
-        _blobs[put.Name] = [.. put.Bytes.AsSpan()];
+        Prune(put.Owner with { Needed = put.Owner.Needed.Add(put.Name) });
+        _owned.Add((put.Owner.Journal, put.Name));
+        _blobs[put.Name] = [.. put.Bytes.Span];
+        invariants.HubView.Note(put.Bytes.Span);
     }
 
     public void Prune(BlobProtocol.OwnedBlobs kept)
@@ -42,7 +44,7 @@ internal sealed class HubDatabase(Invariants invariants)
         }
     }
 
-    public void Remove(string owner, Digest name)
+    private void Remove(string owner, Digest name)
     {
         _owned.Remove((owner, name));
         if (_owned.All(one => one.Name != name))
@@ -60,14 +62,12 @@ internal sealed class HubNode : Node, IHospitalView
     {
         Epoch = ++world.Database.Epoch;
         Blobs = new BlobStore(this);
-        _context = new HubContext(this, Models, world.Identity, Scenario.Analyse);
+        _context = new HubContext(this, world.Identity);
     }
 
     public int Epoch { get; }
 
     public Mailbox Blobs { get; }
-
-    public ModelCaches Models { get; } = new();
 
     public override bool MayWrite => Epoch == World.Database.Epoch;
 
@@ -111,16 +111,16 @@ internal sealed class HubNode : Node, IHospitalView
                 StartChild(actor, start, () => new CoordinatorMachine(_context, journal), journal);
                 break;
             case CoordinatorMachine.StartSupervisor start:
-                var attempt = SupervisorMachine.NameJournal(start.Id);
-                StartChild(actor, start, () => new SupervisorMachine(start.Id, start.Rules, _context), attempt);
+                var attempt = start.Offer.IsGuarded ? SupervisorMachine.NameJournal(start.Offer) : null;
+                StartChild(actor, start, () => new SupervisorMachine(_context), attempt);
                 break;
             case StartAggregator start:
-                StartChild(actor, start, () => new SecureSumMachine(_context), journal: null).Post(start.Task, actor);
+                StartChild(actor, start, () => new AggregatorMachine(), journal: null);
                 break;
             case SchedulerMachine.SetSuspended suspended:
                 Suspended = suspended.Hospitals;
                 break;
-            case not SchedulerMachine.CountAttempt:
+            case not (SchedulerMachine.CountAttempt or AllowFiles):
                 throw new InvalidOperationException($"The simulated hub cannot carry out {effect}.");
         }
     }
@@ -136,13 +136,12 @@ internal sealed class HubNode : Node, IHospitalView
             World.StartLeader();
     });
 
-    private SimulatedActor StartChild(
+    private void StartChild(
         SimulatedActor parent, Effect.StartChild start, Func<StateMachine> create, string? journal)
     {
         var name = parent.Parent is null ? start.Child.Name : $"{parent.Name}/{start.Child.Name}";
         var child = new SimulatedActor(this, name, parent, create, journal is null ? null : World.Database.Open(journal));
         parent.Adopt(start.Child, child);
-        return child;
     }
 
     private sealed class BlobStore(HubNode hub) : Mailbox(hub, "blobs", parent: null)
@@ -173,9 +172,6 @@ internal sealed class HubNode : Node, IHospitalView
                 case BlobProtocol.Prune prune when hub.MayWrite:
                     foreach (var owner in prune.Owners)
                         Database.Prune(owner);
-                    return null;
-                case BlobProtocol.Remove remove when hub.MayWrite:
-                    Database.Remove(remove.Journal, remove.Name);
                     return null;
                 default:
                     return null;

@@ -7,6 +7,7 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Sessions;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
@@ -17,7 +18,6 @@ using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using static FedActors.Protocol.SecureSum.SecureAggregationProtocol;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -25,10 +25,13 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// What must hold at every moment, whatever the faults. The checks see only disks, messages and the hospitals' clear
 /// updates. They ask no machine.
 /// <list type="bullet">
-/// <item>Invariant 2: a committed round equals the integer sum over exactly the hospitals that it names. Each round is
-/// committed once.</item>
+/// <item>Invariant 2: a hospital folds only the integer sum over exactly the hospitals that the sum names, even if the
+/// hub lies. All hospitals of a job sign the same result.</item>
+/// <item>The hub sees no key, vector, sum, state or result, and no unkeyed hash of one.</item>
+/// <item>No masks cover two vectors. No hospital signs two lists of survivors. The hub never gets enough shares of both
+/// secrets of a hospital.</item>
 /// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
-/// <item>Invariant 7: nothing acknowledged is lost. A model is saved before anything is computed from it.</item>
+/// <item>Invariant 7: nothing acknowledged is lost. A sum and its offer are saved before they are sent.</item>
 /// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
 /// approved.</item>
 /// <item>The release record has one entry for each update and each signature, before they leave.</item>
@@ -37,14 +40,23 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// </summary>
 internal sealed class Invariants(FaultSimulator world)
 {
-    private readonly Dictionary<(RoundId Id, HospitalId Hospital), List<Update>> _updates = [];
-    private readonly Dictionary<string, List<RoundRecord>> _committed = [];
-    private readonly Dictionary<Digest, RoundId> _sessions = [];
-    private readonly Dictionary<string, Digest> _results = [];
+    private readonly Dictionary<(string Job, int Round, HospitalId Hospital), List<Update>> _updates = [];
+    private readonly Dictionary<(RoundId Id, HospitalId Hospital), int> _releases = [];
+    private readonly Dictionary<string, List<FederationEvent.RoundCommitted>> _committed = [];
+    private readonly Dictionary<RoundId, Offer> _offers = [];
     private readonly Dictionary<HospitalId, PrivacyBudget> _spent = [];
     private readonly Dictionary<(string Job, HospitalId Hospital), Digest> _snapshots = [];
-    private readonly Dictionary<(Digest Session, HospitalId Hospital), Digest> _masked = [];
+    private readonly Dictionary<(Digest View, HospitalId Hospital), ByteString> _uploads = [];
+    private readonly Dictionary<(RoundId Id, HospitalId Hospital), ImmutableArray<ByteString>> _shares = [];
+    private readonly Dictionary<string, ReleasedResult> _released = [];
     private readonly HashSet<HospitalId> _suspended = [];
+
+    public HubView HubView { get; } = new();
+
+    public HashSet<string> Submitted { get; } = [];
+
+    /// <summary>The bytes of each <c>result.json</c> that a hospital has signed.</summary>
+    public Dictionary<string, ImmutableArray<byte>> Results { get; } = [];
 
     /// <summary>How each job has ended. A job that was submitted again is missing until it ends again.</summary>
     public Dictionary<string, SchedulerEvent.JobEnded> Ends { get; } = [];
@@ -69,59 +81,93 @@ internal sealed class Invariants(FaultSimulator world)
             Require(hospital.RunningPrograms <= 1, "Two programs train at the same time.");
             _spent[hospital.Id] = spent;
         }
-        foreach (var (job, rounds) in _committed)
-        {
-            // The findings hold open sums, so the hub deletes them once a job is done.
-            var needsFindings = Ends.GetValueOrDefault(job)?.Stage != JobStage.Done;
-            Require(IsStored(rounds[^1].Model) && (!needsFindings || IsStored(rounds[^1].Findings)),
-                "Invariant 7: the database lacks the state of a job's last committed round.");
-        }
-        Require(_results.Values.All(IsStored), "Invariant 7: the database lacks the result of a job that is done.");
+        foreach (var (job, rounds) in _committed.Where(pair => !_released.ContainsKey(pair.Key)))
+            Require(rounds.Count == 0 || IsStored(rounds[^1].Sum.Vector.Words), $"Invariant 7: {job} has lost a sum.");
+        Require(_released.Values.All(result => IsStored(result.Result.Content) && IsStored(result.Model)),
+            "Invariant 7: the database lacks the result of a job that is done.");
     }
 
-    /// <summary>A trainer has made an update.</summary>
+    /// <summary>A trainer has answered.</summary>
+    /// <param name="update">Null if the hospital has kept its vector from an earlier attempt.</param>
     /// <param name="charges">How many charges the ledger has stored for it.</param>
-    public void CheckUpdate(HospitalNode hospital, JobTrainer.Train task, byte[] update, int charges)
+    public void CheckUpdate(HospitalNode hospital, JobTrainer.Train task, byte[]? update, int charges)
     {
         var id = task.Offer.Id;
         var job = task.Round.Run.Job;
         var price = job.HasNoise ? 1 : 0;
         Require(charges == price, $"Invariant 3: {hospital} made an update for {id} with {charges} charges.");
-        Require(job.ShortName != Scenario.Refused, $"{hospital} paid for a job that a required hospital refuses.");
+        Require(update is not null || !job.HasNoise, $"{hospital} sends old noise for {id}.");
+        Require(job.ShortName != Scenario.Refused || world.Liar.HasLied,
+            $"{hospital} paid for a job that a required hospital refuses.");
         CheckPermit(hospital, task);
-        if (id.Round > 1)
-        {
-            var before = _committed.GetValueOrDefault(id.Job)?.ElementAtOrDefault(id.Round - 2);
-            Require(before?.Model == task.Round.State.Weights.Hash,
-                $"Invariant 7: {hospital} trains {id} on a model that is not committed.");
-        }
-        _updates.TryAdd((id, hospital.Id), []);
-        _updates[(id, hospital.Id)].Add(new Update(task.Round, [.. update]));
-        Require(CountRecorded(hospital, id) == _updates[(id, hospital.Id)].Count,
+
+        var releases = _releases[(id, hospital.Id)] = _releases.GetValueOrDefault((id, hospital.Id)) + 1;
+        Require(CountRecorded(hospital, id) == releases,
             $"The release record of {hospital} does not list each update for {id} once.");
+        if (update is null)
+            return;
+        _updates.TryAdd((id.Job, id.Round, hospital.Id), []);
+        var updates = _updates[(id.Job, id.Round, hospital.Id)];
+        Require(job.HasNoise || updates.TrueForAll(other => other.Round.State.Hash == task.Round.State.Hash),
+            $"{hospital} answers round {id.Round} for two states.");
+        updates.Add(new Update(id.Attempt, task.Round, [.. update]));
+        HubView.NoteSecret($"a vector of {hospital}", update);
+    }
+
+    /// <summary>A sum has passed a hospital's check.</summary>
+    public void CheckFold(HospitalNode hospital, JobHistory before, SealedSum sum, JobHistory? next)
+    {
+        var id = sum.Offer.Id;
+        var made = sum.ListHospitals().Select(one => ListUpdates(id, one)).ToList();
+        var truth = ListSums(made).Find(total => before.Fold(sum, total.Bytes)?.State.Hash == next?.State.Hash);
+        Require(truth is not null && next is not null,
+            $"Invariant 2: {hospital} folds something else than the sum of {id} over its hospitals.");
+        Require(truth.Round.State.Hash == before.State.Hash, $"Invariant 2: {hospital} folds {id} into another state.");
+        Require(sum.Offer.IsGuarded || sum.Contributions.Length == sum.Offer.Invited.Length,
+            $"Invariant 2: {hospital} folds a direct sum that lacks a hospital.");
+        var needsAll = !before.Run.Job.HasNoise && world.Scenario.WithoutNoise == WithoutNoise.SameHospitals;
+        Require(!needsAll || sum.ListHospitals().SequenceEqual(world.Scenario.Hospitals),
+            $"{hospital} folds a sum without noise that lacks a hospital of the study.");
+
+        HubView.NoteSecret($"the sum of {id}", truth.Bytes);
+        HubView.NoteHash($"the state after {id}", next.State.Hash);
+        HubView.NoteSecret($"the model after {id}", next.State.Weights.ToBytes().AsSpan());
+    }
+
+    /// <summary>A hospital has signed a result.</summary>
+    public void CheckResult(string job, ImmutableArray<byte> result)
+    {
+        Results.TryAdd(job, result);
+        HubView.NoteSecret($"the result of {job}", result.AsSpan());
+        var isSame = Results[job].SequenceEqual(result);
+        world.Time.After(TimeSpan.Zero, () => Require(isSame, $"Invariant 2: {job} has two signed results."));
     }
 
     /// <summary>An event is about to reach the disk.</summary>
-    public void CheckEvent(object @event, Journal journal, Node node)
+    public void CheckEvent(object @event, Journal journal)
     {
         switch (@event)
         {
+            case FederationEvent.OfferMade { Offer: var offer }:
+                _offers[offer.Id] = offer;
+                break;
             case FederationEvent.RoundCommitted committed:
-                CheckCommit(committed.Record);
+                CheckCommit(committed);
                 CheckDropouts(committed.Record.Dropped);
                 break;
             case FederationEvent.AttemptFailed failed:
                 Failures.Add(failed);
-                Require(!failed.Number.IsAnyOf(SumFaults.SecaggLedgerBehind, JobFaults.JobFailed, FileFaults.BlobDamaged),
-                    $"{failed.Id} failed for a false reason: {failed.Reason}");
+                var isFalse = failed.Number.IsAnyOf(
+                    SumFaults.SecaggLedgerBehind, SumFaults.SecaggBadSum, JobFaults.JobFailed, FileFaults.BlobDamaged);
+                Require(!isFalse || world.Liar.HasLied, $"{failed.Id} failed for a false reason: {failed.Reason}");
+                _committed.GetValueOrDefault(failed.Id.Job)?.RemoveAll(round => round.Record.Id == failed.Id);
                 CheckDropouts(failed.Dropped);
                 break;
-            case FederationEvent.ResultSigned { Evidence: var evidence }:
-                Require(evidence.FindDispute() is null, $"Honest nodes disagree: {evidence.FindDispute()}");
-                Require(world.HasHadFaults || evidence.FindLackOfSigners() is null,
-                    "No hospital signed, without a fault.");
+            case FederationEvent.ResultReleased released:
+                CheckRelease(journal.Events.OfType<FederationEvent.JobAccepted>().Single().Job, released.Result);
                 break;
             case SchedulerEvent.JobSubmitted submitted:
+                Submitted.Add(submitted.Job);
                 Ends.Remove(submitted.Job);
                 break;
             case SchedulerEvent.JobEnded ended:
@@ -132,12 +178,6 @@ internal sealed class Invariants(FaultSimulator world)
                 break;
             case SchedulerEvent.HospitalResumed resumed:
                 _suspended.Remove(resumed.Hospital);
-                break;
-            case SchedulerEvent.StartChosen chosen:
-                CheckStart(chosen.Job, journal);
-                break;
-            case MaskingEvent.SurvivorSetSigned signed:
-                CheckSurvivors(signed, (HospitalNode)node);
                 break;
         }
     }
@@ -165,79 +205,63 @@ internal sealed class Invariants(FaultSimulator world)
         Require(!hub.MayWrite || !_suspended.Contains(told.Hospital),
             $"{hub} sends {told.Message.GetType().Name} to {told.Hospital}, which is suspended.");
 
-    /// <summary>A message is about to leave the hub.</summary>
-    public void CheckHubMessage(IWireMessage message, Mailbox sender)
+    /// <summary>A message is about to leave the hub, before any lie.</summary>
+    public void CheckHubMessage(IWireMessage message)
     {
-        if (message is RoundProtocol.RoundOffered offer)
-        {
-            Require(FindEvents<RoundEvent.Opened>(offer.Id).Any(), $"Invariant 7: {offer.Id} is offered, not opened.");
-            // A former leader may offer a round that the next one has finished since.
-            Require(IsStored(offer.Model) || !sender.Node.MayWrite || IsOver(offer.Id),
-                $"Invariant 7: the model of {offer.Id} is offered, but not saved.");
-        }
-        if (message is RoundOpen { Spec: var spec })
-            _sessions[spec.SessionId()] = FindAttempt(spec);
-        if (message is Survivors survivors)
-        {
-            var written = FindEvents<RoundEvent.SurvivorSetFixed>(_sessions[survivors.Session]).ToList();
-            Require(written is [var only] && only.Survivors.SequenceEqual(survivors.Hospitals),
-                "Invariant 7: the hub announces a survivor set that is not the one in its journal.");
-        }
+        if (message is RoundProtocol.Offered offered)
+            Require(_offers.ContainsKey(offered.Id), $"Invariant 7: {offered.Id} is offered, but not in the journal.");
+        if (message is not RoundProtocol.Survivors survivors)
+            return;
+        var journal = world.Database.Open(SupervisorMachine.NameJournal(_offers[survivors.Id]));
+        var written = journal.Events.OfType<RoundEvent.SurvivorsFixed>().ToList();
+        Require(written is [var only] && only.Sum.ListHospitals().SequenceEqual(survivors.Hospitals),
+            "Invariant 7: the hub announces a survivor set that is not the one in its journal.");
     }
 
     /// <summary>A message is about to leave a hospital.</summary>
     public void CheckHospitalMessage(IWireMessage message, HospitalNode hospital)
     {
-        var isRelease = message is Masked or MaskedChunk;
-        Require(!isRelease || !hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
-        if (FindReleasingJob(message) is { } job)
-            CheckApproval(hospital, job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
-        Require(IsRecorded(message, hospital),
-            $"{hospital} sends {message.GetType().Name}, but its release record lacks the entry.");
-        var events = hospital.Journal.Events;
-        var isWritten = message switch
+        if (message is RoundProtocol.Upload or RoundProtocol.Deal or RoundProtocol.UnmaskResponse)
         {
-            Masked sent => events.OfType<MaskingEvent.MaskedReady>().Any(e => e.Message.Statement() == sent.Statement()),
-            Consistency sent => events.OfType<MaskingEvent.SurvivorSetSigned>().Any(e => e.Session == sent.Session),
-            UnmaskResponse sent => events.OfType<MaskingEvent.SharesReleased>().Any(e => e.Session == sent.Session),
-            RoundProtocol.SumApplied applied => events.OfType<MaskingEvent.ModelKnown>().Any(e =>
-                e.Round == applied.Id.Round + 1 && _updates[(applied.Id, hospital.Id)][0].Training == e.Training),
-            _ => true,
-        };
-        Require(isWritten, $"Invariant 7: {hospital} sends {message.GetType().Name}, but its journal lacks the event.");
-        if (message is not Masked masked)
-            return;
-        _masked.TryAdd((masked.Session, hospital.Id), masked.Vector);
-        Require(_masked[(masked.Session, hospital.Id)] == masked.Vector, $"{hospital} masks twice in one session.");
+            var id = ((IRoundMessage)message).Id;
+            Require(!hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
+            Require(CountRecorded(hospital, id) > 0, $"{hospital} answers {id}, but its release record has no entry.");
+            Require(
+                hospital.Store.Read(id.Job, JobFile.Keys) is not null, $"{hospital} answers {id} without key file.");
+            CheckApproval(hospital, id.Job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
+        }
+        switch (message)
+        {
+            case RoundProtocol.Upload upload:
+                _uploads.TryAdd((upload.View, hospital.Id), upload.Vector.Tag);
+                Require(
+                    _uploads[(upload.View, hospital.Id)] == upload.Vector.Tag, $"{hospital} masks twice for a view.");
+                break;
+            case RoundProtocol.UnmaskResponse response:
+                _shares.TryAdd((response.Id, hospital.Id), response.Shares);
+                Require(_shares[(response.Id, hospital.Id)].SequenceEqual(response.Shares),
+                    $"{hospital} releases two sets of shares for {response.Id}.");
+                break;
+            case ResultProtocol.ResultAnswered answered:
+                Require(ListRecorded(hospital, answered.Id.Job).Any(entry => entry.Kind == ReleaseKind.Signature),
+                    $"{hospital} signs a result, but its release record lacks the entry.");
+                break;
+        }
     }
 
-    private bool IsRecorded(IWireMessage message, HospitalNode hospital) => message switch
-    {
-        Masked masked => CountRecorded(hospital, _sessions[masked.Session]) > 0,
-        SigningProtocol.ResultAnswered { Answer.Verdict: not ResultVerdict.Unsigned } signed =>
-            ListRecorded(hospital, signed.Id.Job).Any(entry => entry.Kind == ReleaseKind.Signature),
-        _ => true,
-    };
-
     private static int CountRecorded(HospitalNode hospital, RoundId id) =>
-        ListRecorded(hospital, id.Job).Count(entry => entry.Round == id.Round && entry.Attempt == id.Attempt);
+        ListRecorded(hospital, id.Job)
+            .Count(entry => entry.Kind == ReleaseKind.Vector && entry.Round == id.Round && entry.Attempt == id.Attempt);
 
     private static IEnumerable<ReleaseEntry> ListRecorded(HospitalNode hospital, string job) =>
         hospital.Releases.Entries.Where(entry => $"{entry.Study}.{entry.Job}" == job);
-
-    private string? FindReleasingJob(IWireMessage message) => message switch
-    {
-        MaskedChunk chunk => _sessions[chunk.Session].Job,
-        Masked or UnmaskResponse => _sessions[((FromHospital)message).Session].Job,
-        _ => null,
-    };
 
     // A trainer reads patients. The release itself is checked when it leaves.
     private void CheckPermit(HospitalNode hospital, JobTrainer.Train task)
     {
         var job = task.Offer.Id.Job;
-        Require(task.Permit?.Job.IsGenuine(world.Identity.Roster) == true
-            && task.Permit.Job.Job.Identity == task.Offer.Job.Identity,
+        Require(task.Permit.Job.IsGenuine(world.Identity.Roster)
+            && task.Permit.Job.Job.Identity == task.Round.Run.Compiled.Identity,
             $"Invariant 10: {hospital} computes {job}, which nobody has signed.");
         _snapshots.TryAdd((job, hospital.Id), task.Permit.Snapshot);
         Require(hospital.Officer.Events.OfType<StudyEvent.JobBegun>().Count(begun => begun.Job == job) == 1,
@@ -266,65 +290,55 @@ internal sealed class Invariants(FaultSimulator world)
 
     private JobTerms FindTerms(string job) => world.Scenario.Jobs.Single(one => one.Terms.FullName == job).Terms;
 
-    private RoundId FindAttempt(RoundSpec spec)
+    private bool IsStored(Payload payload) =>
+        payload.IsInMemory || world.Database.Find(payload.File!.Value) is not null;
+
+    private void CheckCommit(FederationEvent.RoundCommitted committed)
     {
-        var job = _updates.First(pair => pair.Value[0].Training == spec.Training).Key.Id.Job;
-        return new RoundId(job, (int)spec.Round, spec.Attempt);
-    }
-
-    private IEnumerable<T> FindEvents<T>(RoundId id) =>
-        world.Database.Open(SupervisorMachine.NameJournal(id)).Events.OfType<T>();
-
-    private bool IsOver(RoundId id) => _committed.GetValueOrDefault(id.Job)?.Count >= id.Round;
-
-    private bool IsStored(Digest blob) => blob == default || world.Database.Find(blob) is not null;
-
-    private void CheckCommit(RoundRecord record)
-    {
+        var record = committed.Record;
         _committed.TryAdd(record.Id.Job, []);
         var rounds = _committed[record.Id.Job];
-        Require(record.Id.Round == rounds.Count + 1, $"Invariant 2: {record.Id} is committed after {rounds.Count} rounds.");
-        rounds.Add(record);
-        var made = record.Included.Select(hospital => _updates.GetValueOrDefault((record.Id, hospital), [])).ToList();
-        var sum = ListSums(made).FirstOrDefault(sum => Digest.Of(sum.Bytes) == record.Sum);
-        Require(sum is not null, $"Invariant 2: {record.Id} is not the sum over {string.Join(", ", record.Included)}.");
-        var next = sum.Round.Run.Fold(sum.Round, sum.Round.Code.Decode(sum.Bytes, record.Included.Length)!);
-        Require(next.Weights.Hash == record.Model && next.Findings.Hash == record.Findings,
-            $"Invariant 2: the state of {record.Id} does not follow from its sum.");
+        Require(record.Id.Round == rounds.Count + 1,
+            $"Invariant 2: {record.Id} is committed after {rounds.Count} rounds.");
+        rounds.Add(committed);
+
         var named = record.Included.Concat(record.Dropped.Select(dropout => dropout.Hospital)).Order();
-        Require(named.SequenceEqual(sum.Round.Cohort), $"Invariant 2: {record.Id} does not name each hospital once.");
+        Require(named.SequenceEqual(committed.Sum.Offer.Cohort),
+            $"Invariant 2: {record.Id} does not name each hospital once.");
+    }
+
+    private void CheckRelease(string job, ReleasedResult result)
+    {
+        _released[job] = result;
+        Require(result.List(agrees: false).IsEmpty || world.Liar.HasLied, $"Honest hospitals disagree about {job}.");
+        Require(world.HasHadFaults || result.List(agrees: true).SequenceEqual(result.Hospitals),
+            "A hospital has not signed, without a fault.");
+        Require(world.Open(result)?.Result?.SequenceEqual(Results[job]) == true,
+            $"The researcher cannot read the result of {job}.");
+    }
+
+    // Without noise, a hospital computes one vector for all attempts at a round.
+    private List<Update> ListUpdates(RoundId id, HospitalId hospital)
+    {
+        var updates = _updates.GetValueOrDefault((id.Job, id.Round, hospital), []);
+        if (updates is [{ Round.Run.Job.HasNoise: true }, ..])
+            return updates.FindAll(update => update.Attempt == id.Attempt);
+        return [.. updates.Where(update => update.Attempt <= id.Attempt).DistinctBy(update => Digest.Of(update.Bytes))];
     }
 
     // A hospital that has restarted may have made several updates for one attempt, each with its own noise.
     private static List<Update> ListSums(List<List<Update>> made) =>
         made.Skip(1).Aggregate(made[0], (sums, next) => [.. from sum in sums from update in next select sum.Add(update)]);
 
-    // Nobody lies in a simulation, and no ledger or database is restored from a copy.
-    private static void CheckDropouts(ImmutableArray<Dropout> dropped)
+    // No hospital lies in a simulation, and no ledger or database is restored from a copy.
+    private void CheckDropouts(ImmutableArray<Dropout> dropped)
     {
         foreach (var dropout in dropped)
         {
-            var isAccused = dropout.Reason is DropReason.Malformed or DropReason.Failed or DropReason.Ahead
-                || dropout.Number == PrivacyFaults.LedgerRollback
-                || dropout.Detail.Contains(nameof(AbortCode.LedgerBehind), StringComparison.Ordinal);
-            Require(!isAccused, $"An honest hospital is accused: {dropout}");
+            var isAccused = dropout.Reason is DropReason.Malformed or DropReason.Ahead or DropReason.Rejected
+                || dropout.Number == PrivacyFaults.LedgerRollback || dropout.Number == SumFaults.SecaggLedgerBehind;
+            Require(!isAccused || world.Liar.HasLied, $"An honest hospital is accused: {dropout}");
         }
-    }
-
-    private void CheckSurvivors(MaskingEvent.SurvivorSetSigned signed, HospitalNode hospital)
-    {
-        var masked = hospital.Journal.Events.OfType<MaskingEvent.MaskedReady>().Single(e => e.Session == signed.Session);
-        if (masked.Spec.Noise.Kind != NoiseKind.None || world.Scenario.WithoutNoise != WithoutNoise.SameHospitals)
-            return;
-        Require(signed.Hospitals.SequenceEqual(world.Scenario.Hospitals),
-            $"{hospital} signs a sum without noise that lacks a hospital of the study.");
-    }
-
-    private void CheckStart(string job, Journal journal)
-    {
-        var end = Ends[FindTerms(job).EarlierJob!];
-        var submitted = journal.Events.OfType<SchedulerEvent.JobSubmitted>().Last(e => e.Job == job);
-        Require(end.Stage == JobStage.Done || submitted.At >= end.At, $"Job {job} starts unasked from an unfinished model.");
     }
 
     private void CheckEnd(SchedulerEvent.JobEnded ended, Journal journal)
@@ -337,11 +351,9 @@ internal sealed class Invariants(FaultSimulator world)
             JobStage.Aborted => journal.Events.LastOrDefault(@event =>
                 (@event as SchedulerEvent.AbortAsked)?.Job == ended.Job
                 || (@event as SchedulerEvent.JobSubmitted)?.Job == ended.Job) is SchedulerEvent.AbortAsked,
-            _ => IsTrueReason(ended.Fault!.Number, run.Job),
+            _ => world.Liar.HasLied || IsTrueReason(ended.Fault!.Number, run.Job),
         };
         Require(isTrue, $"Job {ended.Job} is {ended.Stage} for a false reason: {ended.Reason}");
-        if (ended.Stage == JobStage.Done)
-            _results[ended.Job] = ended.Result!.Value;
     }
 
     private bool IsTrueReason(FaultNumber reason, JobContext job)
@@ -363,8 +375,8 @@ internal sealed class Invariants(FaultSimulator world)
             return Ends.GetValueOrDefault(job.Terms.EarlierJob!)?.Stage != JobStage.Done;
 
         return world.HasHadFaults && reason.IsAnyOf(
-            HubFaults.TooFewHospitals, HubFaults.HospitalRequired, SumFaults.SecaggTooFew,
-            SumFaults.SecaggNotEnoughSignatures, SumFaults.SecaggLedgerConflict, SumFaults.SecaggModelChainBroken,
+            JobFaults.TooFewHospitals, HubFaults.HospitalRequired, SumFaults.SecaggTooFew,
+            SumFaults.SecaggSecretsLost, SumFaults.ResultHeld, HubFaults.DirectAttemptLost,
             StudyFaults.LedgerUnavailable, HospitalFaults.PolicyUnusable, HospitalFaults.StudyBookUnusable,
             JobFaults.SignerUnknown, JobFaults.ApprovalPending);
     }
@@ -373,10 +385,8 @@ internal sealed class Invariants(FaultSimulator world)
         .Where(approval => approval.Study == study).DistinctBy(approval => approval.Snapshot).Count();
 
     /// <summary>A clear update, or a sum of such updates.</summary>
-    private sealed record Update(RoundTask Round, byte[] Bytes)
+    private sealed record Update(int Attempt, RoundTask Round, byte[] Bytes)
     {
-        public Digest Training => Round.Run.Hash;
-
         public Update Add(Update other)
         {
             var (sum, size) = (new byte[Bytes.Length], Round.Code.RingBits / 8);

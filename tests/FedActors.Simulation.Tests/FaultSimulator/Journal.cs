@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -15,11 +14,14 @@ internal sealed class Journal(Invariants invariants)
 
     public void Append(ImmutableArray<object> events, SimulatedActor writer)
     {
+        writer.Node.World.Time.Note($"{writer} flushes its journal");
         foreach (var @event in events)
         {
             writer.Node.World.Time.Note($"{writer} writes {@event.GetType().Name}");
             _stored.Add(RealFormats.WriteEvent(@event));
-            invariants.CheckEvent(@event, this, writer.Node);
+            if (writer.Node is HubNode)
+                invariants.HubView.Note(_stored[^1].Bytes);
+            invariants.CheckEvent(@event, this);
             Events.Add(@event);
         }
     }
@@ -51,12 +53,5 @@ internal sealed class Journal(Invariants invariants)
         return machine;
     }
 
-    // A hospital forgets closed sessions without an event. So its snapshot may hold fewer sessions than its journal.
-    private static byte[] Describe(StateMachine machine)
-    {
-        var state = machine.TakeSnapshot()!;
-        if (state is MaskingEvent.Snapshot hospital)
-            state = hospital with { Masked = [], Signed = [], Released = [] };
-        return RealFormats.WriteEvent(state).Bytes;
-    }
+    private static byte[] Describe(StateMachine machine) => RealFormats.WriteEvent(machine.TakeSnapshot()!).Bytes;
 }

@@ -1,6 +1,4 @@
-using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -18,16 +16,14 @@ internal sealed class Network(FaultSimulator world)
 
     public void SendDown(Mailbox asker, HospitalNode hospital, IWireMessage message)
     {
-        world.Invariants.CheckHubMessage(message, asker);
+        world.Invariants.CheckHubMessage(message);
         _lastQuestions[(asker, hospital)] = message;
         var hub = (HubNode)asker.Node;
-        var files = message is RoundProtocol.RoundOffered offer ? ListFiles(hub, offer) : null;
-        Carry(hub, hospital, message, copy =>
+        Carry(hub, hospital, world.Liar.Change(hospital.Id, message), copy =>
         {
             if (hub.Epoch < hospital.Epoch || hospital.Root is not { } agent)
                 return;
             hospital.Epoch = hub.Epoch;
-            files?.Invoke(hospital.Models);
             agent.Post(copy, asker);
         });
     }
@@ -52,26 +48,11 @@ internal sealed class Network(FaultSimulator world)
         }
     }
 
-    // The hospital's connection downloads the offered state before the agent gets the offer.
-    private static Action<ModelCaches> ListFiles(HubNode hub, RoundProtocol.RoundOffered offer)
-    {
-        var offered = hub.Models.Find(offer.Id.Job);
-        var findings = offered.FindFindings(offer.Findings);
-        offered.TryGet(offer.Model, out var model);
-        return caches =>
-        {
-            var cache = caches.Open(offer.Id.Job);
-            if (model is not null)
-                cache.Add(model);
-            if (findings is not null)
-                cache.Add(findings);
-        };
-    }
-
     private void Carry(Node from, Node to, IWireMessage message, Action<IWireMessage> deliver)
     {
         var sent = RealFormats.WriteMessage(message);
         var name = message.GetType().Name;
+        world.Invariants.HubView.Note(sent.Bytes);
         if (world.Strikes(world.Faults.Loss))
         {
             Time.Note($"FAULT: {name} from {from} to {to} is lost");

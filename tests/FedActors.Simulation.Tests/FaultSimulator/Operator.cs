@@ -1,5 +1,6 @@
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -53,7 +54,10 @@ internal sealed class Operator(FaultSimulator world)
         var isAccepted = false;
         Command(command, answer =>
         {
-            isAccepted = answer is SchedulerProtocol.Accepted;
+            // A job whose earlier job has ended unfinished is submitted again in the last act.
+            var lacksStart = answer is SchedulerProtocol.Refused { Faults: [var fault] }
+                && fault.Number == JobFaults.NoModelToStartFrom && fault.What.Contains("before it was done");
+            isAccepted = answer is SchedulerProtocol.Accepted || lacksStart;
             if (isAccepted)
                 then();
         });

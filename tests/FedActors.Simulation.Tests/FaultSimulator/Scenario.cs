@@ -10,14 +10,17 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>How often each fault happens. Each seed switches some faults off, so that the others get far.</summary>
 /// <param name="Loss">For each message between nodes, as are the next two.</param>
-/// <param name="WriteFailure">For each write of a journal, a blob, a spool or a ledger.</param>
-/// <param name="KillAtWrite">For each write of a journal: the node dies just before or just after it.</param>
+/// <param name="WriteFailure">For each write of a journal, a blob, a job's file or a ledger.</param>
+/// <param name="KillAtWrite">For each write of a journal, a job's file or a release record: the node dies just
+/// before or just after it.</param>
 /// <param name="Kill">For each second, as are all that follow.</param>
 /// <param name="Command">An operator pauses or aborts a job, or suspends a hospital.</param>
 /// <param name="Withdrawal">A data officer leaves a study, or renews its snapshot.</param>
+/// <param name="Lie">For each message of the hub that a <see cref="Liar"/> can change.</param>
 internal sealed record FaultRates(
     double Loss = 0, double Repeat = 0, double Delay = 0, double WriteFailure = 0, double KillAtWrite = 0,
-    double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0, double Withdrawal = 0)
+    double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0, double Withdrawal = 0,
+    double Lie = 0)
 {
     public static FaultRates None { get; } = new();
 
@@ -25,7 +28,8 @@ internal sealed record FaultRates(
         Loss: time.Choose(0, 0, 0.002, 0.02), Repeat: time.Choose(0, 0.02, 0.2), Delay: time.Choose(0, 0.01, 0.1),
         WriteFailure: time.Choose(0, 0, 0.005, 0.03), KillAtWrite: time.Choose(0, 0.005, 0.03),
         Kill: time.Choose(0, 0.05, 0.3), NewLeader: time.Choose(0, 0, 0.1), Command: time.Choose(0, 0.1, 0.4),
-        FaultyPolicy: time.Choose(0, 0, 0.3), Withdrawal: time.Choose(0, 0.1, 0.5));
+        FaultyPolicy: time.Choose(0, 0, 0.3), Withdrawal: time.Choose(0, 0.1, 0.5),
+        Lie: time.Choose(0, 0, 0.05, 0.3));
 }
 
 /// <summary>The federation, the jobs and the faults of one run.</summary>
@@ -43,6 +47,12 @@ internal sealed record Scenario(
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
 
     public WithoutNoise WithoutNoise { get; init; } = WithoutNoise.AnyHospitals;
+
+    /// <summary>The number of the one write at which a node dies, from 1; 0 for none.</summary>
+    public int FatalWrite { get; init; }
+
+    /// <summary>Whether all nodes die at that write, and not only the writer.</summary>
+    public bool KillsAll { get; init; }
 
     /// <summary>The names of the jobs that their studies have not planned.</summary>
     public ImmutableArray<string> Unplanned { get; init; } = [];
@@ -127,7 +137,9 @@ internal sealed record Scenario(
     public static CompiledJob Forbidden(ImmutableArray<HospitalId> hospitals) =>
         RequireAll(Noisy(Refused, MostRounds), hospitals);
 
-    public static CompiledJob Program(string name) => Plan(name, rounds: 2).ForProgram("own", "weight 5")
+    // The vectors of the third program are too large for a message and for the journal.
+    public static CompiledJob Program(string name) => Plan(name, rounds: 2)
+        .ForProgram("own", name == "program-3" ? "weight 17000" : "weight 5")
         .WithModel(model => model with { Sha256 = $"{Digest.Of("program"u8)}" }).Compile();
 
     public static CompiledJob RequireAll(CompiledJob job, ImmutableArray<HospitalId> hospitals) =>

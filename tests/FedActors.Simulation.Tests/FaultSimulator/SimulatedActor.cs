@@ -143,12 +143,12 @@ internal sealed class SimulatedActor : Mailbox
     private void Write(Reaction reaction)
     {
         var world = Node.World;
-        var isKilled = world.Strikes(world.Faults.KillAtWrite);
+        var isKilled = world.DiesAtWrite();
         var hasFailed = !Node.MayWrite || world.Strikes(world.Faults.WriteFailure);
         if (Node.MayWrite && (!isKilled && !hasFailed || Time.Chance(0.5)))
             _journal!.Append(reaction.Events, this);
         if (isKilled)
-            Node.Kill($"at a write of {Name}");
+            world.Kill(Node, $"at a write of {Name}");
         else if (hasFailed)
             GiveUp();
         else

@@ -1,6 +1,5 @@
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Scoring;
-using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
-using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
@@ -56,8 +55,7 @@ public sealed class ApprovalTests : IDisposable
             var roster = new Roster(
                 _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)])
             { People = _people };
-            var security = new SiteSecurity(_keys["berlin"], roster, new MaskingPolicy(WithoutNoise: _rule),
-                SecureRandomSource.Instance, new MemorySpool());
+            var security = new SiteSecurity(_keys["berlin"], roster, SecureRandomSource.Instance, _rule);
             return new HospitalSite(Hospitals[0], Data: null!, security, AnalysisCatalog.BuiltIn.Create)
             {
                 Studies = new(_book, _reader, _clock),
@@ -77,27 +75,27 @@ public sealed class ApprovalTests : IDisposable
     public void A_planned_job_waits_for_the_officer_runs_after_the_approval_and_stops_with_the_withdrawal()
     {
         Relay(new StudyRelayed(_study));
-        var offer = Submit("planned", Describe);
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(JobFaults.ApprovalPending));
+        var job = Submit("planned", Describe);
+        Assert.That(Judge.Judge(job).Number, Is.EqualTo(JobFaults.ApprovalPending));
 
         Approve();
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Approved));
 
         _book.Add(new StudyEvent.StudyRefused(_clock.GetUtcNow(), "trial", "officer", "The vote has expired."));
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Withdrawn));
+        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Withdrawn));
     }
 
     [Test]
     public void Nothing_leaves_after_the_last_day()
     {
         Approve();
-        var offer = Submit("planned", Describe);
+        var job = Submit("planned", Describe);
         _clock.SetUtcNow(new DateTimeOffset(2027, 12, 31, 23, 59, 59, TimeSpan.Zero));
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(Verdict.Approved));
 
         _clock.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(StudyFaults.StudyEnded));
+        Assert.That(Judge.Judge(job).Number, Is.EqualTo(StudyFaults.StudyEnded));
     }
 
     [Test]
@@ -124,63 +122,53 @@ public sealed class ApprovalTests : IDisposable
     {
         Approve();
         var job = Write("planned", Describe);
-        var signed = SignedJob.Sign(_study.Hash, job, "rita", _keys["rita"]);
+        var signed = Sign(job);
 
         Assert.That(Relay(new JobRelayed(signed with { Job = Write("planned", $"{Describe}, seed = 2") })), Is.EqualTo(JobFaults.SignerUnknown));
-        Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, job, "rita", _keys["hub"]))),
+        Assert.That(Relay(new JobRelayed(signed.SignedBy(_keys["hub"]))),
             Is.EqualTo(JobFaults.SignerUnknown));
         // The study has planned this job, but nobody has asked to run it.
-        Assert.That(Judge.Judge(Offer(job)).Verdict, Is.EqualTo(Verdict.Unknown));
+        Assert.That(Judge.Judge(signed.Hash).Verdict, Is.EqualTo(Verdict.Unknown));
     }
 
     [Test]
-    public void A_hub_cannot_put_other_settings_under_the_terms_of_an_approved_job()
+    public void A_job_whose_outline_hides_its_noise_from_the_hub_is_refused()
     {
         Approve();
-        var offer = Submit("planned", Describe);
-        var swapped = offer.Job with { Settings = Write("planned", $"{Describe}, where = \"x > 8\"").Settings };
+        var job = Sign(Write("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }"));
+        job = (job with { Outline = job.Outline with { Guarantee = "" } }).SignedBy(_keys["rita"]);
 
-        Assert.That(Judge.Judge(offer with { Job = swapped }).Number, Is.EqualTo(JobFaults.OfferNotSigned));
-    }
+        Relay(new JobRelayed(job));
 
-    [TestCase("where = \"x > 8\"")]
-    [TestCase("minimum-count = 1")]
-    [TestCase("cohort.minimum = 4")]
-    public void A_hub_cannot_offer_another_plan_under_the_name_of_an_approved_job(string change)
-    {
-        Approve();
-        Submit("planned", Describe);
-
-        Assert.That(Judge.Judge(Offer(Write("planned", $"{Describe}, {change}"))).Number,
-            Is.EqualTo(JobFaults.OfferNotSigned));
+        Assert.That(Judge.Judge(job.Hash).Number, Is.EqualTo(JobFaults.OfferNotSigned));
     }
 
     [Test]
-    public void A_hub_cannot_add_a_hospital_to_a_sum_and_the_stricter_rule_lets_it_leave_none_out()
+    public void Under_the_stricter_rule_a_job_must_be_signed_with_all_hospitals()
     {
-        Approve();
-        var offer = Submit("planned", Describe);
-        var fewer = offer with { Cohort = Hospitals[..3] };
+        Approve(unplannedJobs: 1);
+        var lenient = Submit("planned", Describe);
+        var strict = (Sign(Write("strict", Describe)) with { NeedsAll = true }).SignedBy(_keys["rita"]);
+        Relay(new JobRelayed(strict));
+        Assert.That(Judge.Judge(lenient).Verdict, Is.EqualTo(Verdict.Approved));
 
-        Assert.That(Judge.Judge(offer with { Cohort = Hospitals.Add(new("zurich")) }).Number,
-            Is.EqualTo(JobFaults.OfferNotSigned));
-        Assert.That(Judge.Judge(fewer).Verdict, Is.EqualTo(Verdict.Approved));
         _rule = WithoutNoise.SameHospitals;
-        Assert.That(Judge.Judge(fewer).Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(Verdict.Approved));
+
+        Assert.That(Judge.Judge(lenient).Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
+        Assert.That(Judge.Judge(strict.Hash).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]
     public void Audit_3_only_the_people_of_a_study_can_ask_and_only_while_they_are_members()
     {
         Approve();
-        var offer = Submit("planned", Describe);
-        var ofSam = SignedJob.Sign(_study.Hash, Write("other", Describe), "sam", _keys["sam"]);
+        var job = Submit("planned", Describe);
+        var ofSam = Sign(Write("other", Describe), "sam");
         Assert.That(Relay(new JobRelayed(ofSam)), Is.EqualTo(JobFaults.NotInStudy));
 
         _people = _people.RemoveAll(person => person.Name == "rita");
 
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(JobFaults.SignerUnknown));
+        Assert.That(Judge.Judge(job).Number, Is.EqualTo(JobFaults.SignerUnknown));
     }
 
     [Test]
@@ -201,8 +189,7 @@ public sealed class ApprovalTests : IDisposable
     public void Audit_1_a_job_reads_only_the_columns_of_its_study()
     {
         Approve();
-        var job = SignedJob.Sign(
-            _study.Hash, Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"), "rita", _keys["rita"]);
+        var job = Sign(Write("wide", "dictionary.hiv.type = boolean, inputs.hiv {}"));
 
         Assert.That(Relay(new JobRelayed(job)), Is.EqualTo(JobFaults.JobBeyondStudy));
     }
@@ -211,15 +198,14 @@ public sealed class ApprovalTests : IDisposable
     public void Audit_4_a_job_that_has_begun_gets_neither_other_patients_nor_other_settings()
     {
         Approve();
-        var offer = Submit("planned", Describe);
-        Begin(offer);
-        var swapped = SignedJob.Sign(
-            _study.Hash, Write("planned", $"{Describe}, where = \"x > 1\""), "rita", _keys["rita"]);
+        var job = Submit("planned", Describe);
+        Begin(job);
+        var swapped = Sign(Write("planned", $"{Describe}, where = \"x > 1\""));
         Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(StudyFaults.JobRunsOnce));
 
         Approve(snapshot: Digest.Of("one more patient"u8));
 
-        Assert.That(Judge.Judge(offer).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
+        Assert.That(Judge.Judge(job).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
     }
 
     [Test]
@@ -257,12 +243,12 @@ public sealed class ApprovalTests : IDisposable
     {
         Approve(unplannedJobs: 1);
 
-        var offer = Submit(Compile($$"""
+        var job = Submit(Compile($$"""
             job { name = other, analysis = regression, family = gaussian, {{keys}}
               dataset = ward, {{SmallFederation.Dictionary}} }
             """));
 
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
+        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(verdict));
     }
 
     [TestCase("", Verdict.Pending)]
@@ -271,9 +257,9 @@ public sealed class ApprovalTests : IDisposable
     {
         Approve(unplannedJobs: 1);
 
-        var offer = Submit("other", keys);
+        var job = Submit("other", keys);
 
-        Assert.That(Judge.Judge(offer).Verdict, Is.EqualTo(verdict));
+        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(verdict));
     }
 
     [TestCase("", "FA-6044")]
@@ -283,12 +269,12 @@ public sealed class ApprovalTests : IDisposable
         string keys, string? refusal)
     {
         Approve();
-        var offer = Submit("other", keys);
+        var job = Submit("other", keys);
         _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.other", "officer", IsApproved: true, ""));
 
         var facts = (Site with { Updates = PolicyFile.DefaultUpdates }).GatherFacts();
 
-        Assert.That(new StudyJudge(_reader, _book.Read(), facts).Judge(offer).Number?.Code(), Is.EqualTo(refusal));
+        Assert.That(new StudyJudge(_reader, _book.Read(), facts).Judge(job).Number?.Code(), Is.EqualTo(refusal));
     }
 
     [Test]
@@ -301,7 +287,7 @@ public sealed class ApprovalTests : IDisposable
         Begin(begun);
         Decide("begun");
         _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
-        RoundProtocol.RoundOffered[] offers = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
+        Digest[] jobs = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
         Approve(unplannedJobs: 5);
@@ -319,7 +305,7 @@ public sealed class ApprovalTests : IDisposable
         IEnumerable<FaultNumber?> ListNumbers(long reconciledAt)
         {
             var facts = Site.GatherFacts() with { LedgerReconciledAt = reconciledAt };
-            return offers.Select(offer => new StudyJudge(_reader, _book.Read(), facts).Judge(offer).Number);
+            return jobs.Select(job => new StudyJudge(_reader, _book.Read(), facts).Judge(job).Number);
         }
     }
 
@@ -352,11 +338,11 @@ public sealed class ApprovalTests : IDisposable
     public void A_job_with_noise_waits_if_the_public_number_of_patients_is_far_too_small(int most, Verdict expected)
     {
         Approve();
-        var offer = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+        var job = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
 
         var judge = new StudyJudge(_reader, _book.Read(), Site.GatherFacts() with { MostPatients = most });
 
-        Assert.That(judge.Judge(offer).Verdict, Is.EqualTo(expected));
+        Assert.That(judge.Judge(job).Verdict, Is.EqualTo(expected));
     }
 
     private static CompiledJob Write(string name, string keys) => Compile(SmallFederation.JobText(name, keys));
@@ -377,18 +363,21 @@ public sealed class ApprovalTests : IDisposable
             });
     }
 
-    // Relays a job of the study's researcher, and returns the offer of an honest hub.
-    private RoundProtocol.RoundOffered Submit(string name, string keys) => Submit(Write(name, keys));
+    // Relays a job of the study's researcher, and returns its hash.
+    private Digest Submit(string name, string keys) => Submit(Write(name, keys));
 
-    private RoundProtocol.RoundOffered Submit(CompiledJob job)
+    private Digest Submit(CompiledJob job)
     {
-        Assert.That(Relay(new JobRelayed(SignedJob.Sign(_study.Hash, job, "rita", _keys["rita"]))), Is.Null);
-        return Offer(job);
+        var signed = Sign(job);
+        Assert.That(Relay(new JobRelayed(signed)), Is.Null);
+        return signed.Hash;
     }
 
-    private static RoundProtocol.RoundOffered Offer(CompiledJob job) =>
-        new(new RoundId(job.Terms.FullName, 1, 1), job, default, Hospitals);
+    private SignedJob Sign(CompiledJob job, string author = "rita")
+    {
+        var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
+        return new SignedJob(_study.Hash, job, outline, NeedsAll: false, author).SignedBy(_keys[author]);
+    }
 
-    private void Begin(RoundProtocol.RoundOffered offer) =>
-        _book.Add(Judge.Begin(_book.Read().FindJob(offer.Id.Job)!, offer.Job.Hash));
+    private void Begin(Digest job) => _book.Add(Judge.Begin(_book.Read().FindJob(job)!, plan: job));
 }

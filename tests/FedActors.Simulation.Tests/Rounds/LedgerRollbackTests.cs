@@ -1,8 +1,5 @@
-using Akka.Actor;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Records;
-using FedActors.Hub.Jobs;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
@@ -27,27 +24,17 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Assert.That(Committed("first").Included, Is.EqualTo(Cohort));
         LoseLedger(how);
 
-        Start(Plan("second"));
-        ExpectStart();
-        var attempt = ExpectMsg<JobProtocol.AttemptReported>();
-        Assert.That(attempt.Number, Is.EqualTo(SumFaults.SecaggLedgerBehind));
-        Assert.That(attempt.Reason, Does.Contain(Restored.ToString()));
-        ExpectMsg<JobProtocol.JobWaits>();
-        Continue();
-        ExpectStart();
-        // The next offer brought the peers' evidence to the hospital, so its own ledger now refuses.
-        AssertRefused(ExpectMsg<JobProtocol.RoundReported>().Record);
-        ExpectMsg<JobProtocol.JobFinished>();
+        // The peers' evidence reaches the hospital while the epoch begins, so its own ledger refuses.
+        AssertRefused(Committed("second"));
         AssertRefused(Committed("third"));
-        // The ledger was charged once, before the rollback could be detected. The refusals cost nothing.
-        Assert.That(Ledgers[Restored].Ledger.Grants.Single().Charged, Is.EqualTo(1));
 
-        var cost = Ledgers[Restored].Ledger.Grants.Single().Terms.Cost.Epsilon;
+        Assert.That(Ledgers[Restored].Ledger.Grants, Is.Empty, "the refusals cost nothing");
+        var cost = Ledgers[Cohort[0]].Ledger.Grants.First().Terms.Cost.Epsilon;
         var reconciled = Ledgers[Restored]
             .Reconcile("Dr. Ode", "restored after a fire", null, 0, default, DateTimeOffset.UnixEpoch);
         Assert.That(reconciled, Is.InstanceOf<LedgerDecision.Accepted>());
         Assert.That(Committed("fourth").Included, Is.EqualTo(Cohort));
-        Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(3 * cost).Within(1e-9),
+        Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(2 * cost).Within(1e-9),
             "the lost spending is charged");
     }
 
@@ -70,31 +57,31 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
     public void A_hub_detects_a_restored_ledger_between_two_rounds_of_a_job()
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
+        var wasLost = false;
         Lines.Before = (hospital, message) =>
         {
-            if (hospital == Restored && message is RoundProtocol.RoundOffered { Id.Round: 2 })
+            if (hospital == Restored && message is RoundProtocol.Offered { Id: { Round: 2, Attempt: 1 } } && !wasLost)
+            {
+                wasLost = true;
                 LoseLedger("restored");
+            }
         };
-        Start(Plan("own-noise", sharesNoise: false, rounds: 2));
-        ExpectStart();
-        Assert.That(ExpectMsg<JobProtocol.RoundReported>().Record.Included, Is.EqualTo(Cohort));
-        AssertRefused(ExpectMsg<JobProtocol.RoundReported>().Record);
+        var rounds = Run(Plan("own-noise", sharesNoise: false, rounds: 3));
+
+        Assert.That(rounds[0].Included, Is.EqualTo(Cohort));
+        Assert.That(rounds[1].Included, Has.No.Member(Restored));
+        AssertRefused(rounds[2]);
     }
 
     [Test]
     public void Hospitals_remember_the_others_ledgers_over_a_restart_and_tell_a_hub_that_asks()
     {
-        Start(Plan("own-noise", sharesNoise: false, rounds: 2));
-        ExpectStart();
-        ExpectMsg<JobProtocol.RoundReported>();
-        ExpectMsg<JobProtocol.RoundReported>();
-        ExpectMsg<JobProtocol.JobFinished>();
+        Run(Plan("own-noise", sharesNoise: false, rounds: 2));
         foreach (var hospital in Cohort)
         {
             var heads = Cohort.Remove(hospital).Select(other => (other, Ledgers[other].Ledger.Head)).ToList();
-            // The last round's receipt may still be on its way. AwaitAssert would keep NUnit's first failure.
-            Assert.That(() => AskForOthers(hospital), Is.EquivalentTo(heads).After(60_000, 50));
-            Agents[hospital].GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
+            Assert.That(AskForOthers(hospital), Is.EquivalentTo(heads));
+            StopHospital(hospital);
             StartHospital(hospital);
             Assert.That(AskForOthers(hospital), Is.EquivalentTo(heads));
         }
@@ -106,7 +93,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         return [.. ExpectMsg<WitnessProtocol.LedgersRemembered>().Heads.Select(head => (head.Hospital, head.Head))];
     }
 
-    private static void AssertRefused(RoundRecord record)
+    private static void AssertRefused(CommittedSum record)
     {
         Assert.That(record.Included, Is.EqualTo(Cohort.Remove(Restored)));
         var dropped = record.Dropped.Single();
@@ -114,18 +101,11 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         Assert.That(dropped.Detail, Does.StartWith("FA-6025"));
     }
 
-    private RoundRecord Committed(string job)
-    {
-        Start(Plan(job));
-        ExpectStart();
-        var record = ExpectMsg<JobProtocol.RoundReported>().Record;
-        ExpectMsg<JobProtocol.JobFinished>();
-        return record;
-    }
+    private CommittedSum Committed(string job) => Run(Plan(job)).Single();
 
     private void LoseLedger(string how)
     {
-        Agents[Restored].GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
+        StopHospital(Restored);
         Ledgers[Restored].Dispose();
         File.Delete(PathOf(Restored));
         if (how == "restored")

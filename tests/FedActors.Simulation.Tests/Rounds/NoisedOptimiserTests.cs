@@ -5,9 +5,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
-using FedActors.Hub.Jobs;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 
@@ -31,11 +29,8 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
     {
         var plan = Plan("noised", isShared, Rounds, algorithm);
 
-        Start(plan);
-        ExpectStart();
-        for (var round = 1; round <= Rounds; round++)
-            Assert.That(ExpectMsg<JobProtocol.RoundReported>().Record.Included, Is.EqualTo(Cohort));
-        var model = ExpectMsg<JobProtocol.JobFinished>().Model;
+        Assert.That(Run(plan).Select(round => round.Included), Has.Exactly(Rounds).EqualTo(Cohort));
+        var model = ReadModel();
 
         Assert.That(model, Is.EqualTo(Followed(plan, seed: 1)));
         Assert.That(model, Is.Not.EqualTo(Followed(plan, seed: 2)), "different noise gives a different model");
@@ -44,22 +39,33 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
     // Repeats the rounds in a plain loop: computes each release from this seed, sums them, and applies the strategy.
     private Digest Followed(SmallJob plan, ulong seed)
     {
+        using var study = new MadeUpStudy(Cohort);
+        var run = plan.Open();
         var job = plan.Bind();
         var server = NextGlobalModel.For(job);
         var global = server.Start(GlobalModel.Of(new double[job.Model.Layout.Length]));
         var sites = Cohort.Select(hospital => CreateSite(hospital,
             PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch),
-            new Counted(seed, hospital))).ToArray();
+            new Counted(seed, hospital)));
+        var trainers = sites.Select(site => new JobTrainer(site, _ => { })).ToList();
 
         for (var round = 1; round <= Rounds; round++)
         {
-            var code = TrainingCode.Choose(job, round, sites.Length);
-            var id = new RoundId(plan.Terms.Name, round, 1);
-            var offer = new RoundProtocol.RoundOffered(id, plan.Compile(), global.Hash, Cohort);
-            var sum = new ModularSum(code.RingBits, code.Bytes);
-            foreach (var site in sites)
-                sum.Add(((JobTrainer.Trained)TestKit.Training.Run(Sys, site, offer, global)).Update);
-            global = server.Advance(global, code.Decode(sum.Words.ToArray(), sites.Length)!);
+            var offer = new Offer(
+                new RoundId(plan.Terms.Name, round, 1), default, default, round, false, Cohort, Cohort);
+            var task = run.PlanRound(run.Start(GlobalModel.None), Cohort) with
+            {
+                Step = new TrainingStep(
+                job, round, global)
+            };
+            var sum = new byte[task.Code.Bytes];
+            foreach (var trainer in trainers)
+            {
+                var trained = trainer.RunAsync(new JobTrainer.Train(offer, task, study.Permit, default)).AsTask()
+                    .Result;
+                MaskStream.Add(sum, ((JobTrainer.Trained)trained).Update, task.Code.RingBits);
+            }
+            global = server.Advance(global, task.Code.Decode(sum, Cohort.Length)!);
         }
         return global.Hash;
     }

@@ -4,13 +4,15 @@ using Akka.Actor;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
-using FedActors.Core.Steps;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Tests.Rounds;
@@ -21,9 +23,9 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Cohort);
-    private readonly ModelCaches _models = new();
-    private IActorRef _coordinator = ActorRefs.Nobody;
-    private JobProtocol.StartJob? _start;
+    private readonly Dictionary<HospitalId, MemoryJobStore> _stores = Cohort.ToDictionary(
+        one => one, _ => new MemoryJobStore());
+    private Permit? _permit;
 
     protected static ImmutableArray<HospitalId> Cohort { get; } = [.. Plans.Sites().Select(site => site.Hospital)];
 
@@ -32,6 +34,9 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     protected Dictionary<HospitalId, IActorRef> Agents { get; } = [];
 
     protected Dictionary<HospitalId, PrivacyLedgerFile> Ledgers { get; } = [];
+
+    /// <summary>Everything that the test's actor got during the last job.</summary>
+    protected List<object> Told { get; } = [];
 
     /// <summary>The hospitals and their training patients.</summary>
     protected virtual Plans.SampleSite[] Sites => Plans.Sites();
@@ -54,25 +59,36 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>Starts a job on a new hub that knows no earlier job. Replies go to the test actor.</summary>
-    protected void Start(SmallJob plan)
+    /// <summary>Restarts the hospitals, and runs a job on a new hub that knows no earlier job.</summary>
+    protected List<CommittedSum> Run(SmallJob plan)
     {
         var study = new PaperStudy(_consortium.Hub);
+        _permit = study.Allow(plan);
+        foreach (var hospital in Cohort)
+        {
+            StopHospital(hospital);
+            StartHospital(hospital);
+        }
         var blobs = Sys.ActorOf(Props.Create<MemoryBlobs>(new ConcurrentDictionary<Digest, ImmutableArray<byte>>()));
-        var hub = new HubServices(Lines, blobs, _models, TimeProvider.System, study.Hub, Plans.OnlyTraining);
-        _coordinator = Sys.ActorOf(Coordinator.Props(hub, $"hub-{plan.Terms.Name}"));
-        _start = study.Start(plan.Compile(), Plans.OnlyTraining) with { SubmittedAt = DateTimeOffset.UtcNow };
-        Continue();
+        var hub = new HubServices(Lines, blobs, TimeProvider.System, new HubContext(Lines, study.Hub));
+        var coordinator = Sys.ActorOf(Coordinator.Props(hub, $"hub-{plan.Terms.Name}"));
+        var start = PaperStudy.Start(_permit);
+        Told.Clear();
+        while (Told.LastOrDefault() is not (JobProtocol.JobFinished or JobProtocol.JobFailed))
+        {
+            if (Told.LastOrDefault() is null or JobProtocol.JobWaits)
+                coordinator.Tell(start, TestActor);
+            Told.Add(ExpectMsg<object>(TimeSpan.FromMinutes(2)));
+        }
+        Assert.That(Told[^1], Is.InstanceOf<JobProtocol.JobFinished>());
+        return [.. Told.OfType<JobProtocol.RoundReported>().Select(round => round.Record)];
     }
 
-    /// <summary>Starts the last job again, as the scheduler does after a failed attempt.</summary>
-    protected void Continue() => _coordinator.Tell(_start, TestActor);
+    /// <summary>The weights that the first hospital has signed for the last job.</summary>
+    protected Digest ReadModel() =>
+        Digest.Of(_stores[Cohort[0]].Read(_permit!.Job.Job.Terms.FullName, JobFile.Model)![0]);
 
-    protected void ExpectStart()
-    {
-        ExpectMsg<JobProtocol.JobStarted>();
-        ExpectMsg<JobProtocol.ModelDecided>();
-    }
+    protected void StopHospital(HospitalId hospital) => Agents[hospital].GracefulStop(TimeSpan.FromMinutes(1)).Wait();
 
     protected static SmallJob Plan(
         string job, bool sharesNoise = true, int rounds = 1, Algorithm algorithm = Algorithm.FedAvg)
@@ -91,16 +107,18 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     {
         var policy = SimulatedPrivacy.PolicyOf(hospital, 12) with { Scope = "ward" };
         var data = Sites.Single(site => site.Hospital == hospital).ToData();
-        return new HospitalSite(hospital, data, _consortium.SecurityOf(hospital, new MemorySpool()), Plans.OnlyTraining)
+        return new HospitalSite(hospital, data, _consortium.SecurityOf(hospital), Plans.OnlyTraining)
         {
             Privacy = new SitePrivacy(policy, ledger, null, random, TimeProvider.System),
+            FixedPermit = _permit,
+            Store = _stores[hospital],
         };
     }
 
     protected void StartHospital(HospitalId hospital)
     {
         var site = CreateSite(hospital, Ledgers[hospital], RandomOf(hospital));
-        Agents[hospital] = Sys.ActorOf(HospitalAgent.Props(site, _models));
+        Agents[hospital] = Sys.ActorOf(HospitalAgent.Props(site));
         Lines.Attach(hospital, Agents[hospital]);
     }
 

@@ -1,7 +1,5 @@
 using System.Text.RegularExpressions;
-using Akka.Actor;
 using Akka.Event;
-using FedActors.Hub.Jobs;
 
 namespace FedActors.Simulation.Tests.Rounds;
 
@@ -24,31 +22,20 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
         List<string> Logged(string job)
         {
             _sites = Plans.Sites(rows: job == "few" ? 2 : 40, seed: job == "few" ? 5u : 77u);
-            foreach (var hospital in Cohort)
-            {
-                Agents[hospital].GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
-                StartHospital(hospital);
-            }
-            Start(Plan(job, rounds: 2));
-            var lines = new SortedSet<string>(StringComparer.Ordinal);
-            var isFinished = false;
-            FishForMessage(
-                message =>
-                {
-                    // A hospital's last answer may or may not arrive after the session ends. The second run also sees
-                    // the budget that the first run spent.
-                    if (message is LogEvent log
-                        && log.LogClass.Namespace?.StartsWith("FedActors", StringComparison.Ordinal) == true
-                        && !$"{log.Message}".EndsWith("this session is over", StringComparison.Ordinal))
-                        lines.Add(
-                            $"{log.LogLevel()} {log.LogClass.Name}: "
-                                + Regex.Replace($"{log.Message}".Replace(job, "JOB"), "until .*|have spent .*", ""));
-                    isFinished |= message is JobProtocol.JobFinished;
-                    // The hospitals hear of the end after the submitter.
-                    return isFinished && lines.Count(line => line.Contains("has ended")) == Cohort.Length;
-                },
-                TimeSpan.FromSeconds(60));
-            return [.. lines];
+            Run(Plan(job, rounds: 2));
+
+            // The hospitals hear of the end after the submitter.
+            while (ListLines(job).Count(line => line.Contains("has ended")) < Cohort.Length)
+                Told.Add(ExpectMsg<object>(TimeSpan.FromMinutes(1)));
+            return [.. ListLines(job)];
         }
     }
+
+    // The second run also sees the budget that the first run spent.
+    private SortedSet<string> ListLines(string job) => new(
+        Told.OfType<LogEvent>().Where(
+            log => $"{log.LogClass.Namespace}".StartsWith("FedActors", StringComparison.Ordinal))
+            .Select(log => $"{log.LogLevel()} {log.LogClass.Name}: {log.Message}".Replace(job, "JOB"))
+            .Select(line => Regex.Replace(line, "until .*|have spent .*|link .*", "")),
+        StringComparer.Ordinal);
 }

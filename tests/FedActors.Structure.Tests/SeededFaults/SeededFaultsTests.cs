@@ -21,7 +21,10 @@ public class SeededFaultsTests
 
     // They hold the tests that must turn red.
     private static readonly string[] TestAssemblies =
-        ["FedActors.Protocol.Tests", "FedActors.Analyses.Tests", "FedActors.Simulation.Tests"];
+    [
+        "FedActors.Protocol.Tests", "FedActors.Analyses.Tests", "FedActors.Hospital.Tests", "FedActors.Hub.Tests",
+        "FedActors.Simulation.Tests",
+    ];
 
     private static readonly List<Fault> Faults = Read();
 

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+
+namespace FedActors.Client.Sealed;
+
+/// <summary>Turns the hospitals' records of rounds into replies, sentences and curves.</summary>
+public static class RoundFigures
+{
+    private const int MostPoints = 200;
+
+    /// <summary>The hub's round, with what a letter says about it.</summary>
+    public static CommittedRound Complete(CommittedRound round, LetterBox letters)
+    {
+        if (letters.Find(round.Round, round.Attempt) is not { } record)
+            return round;
+        return round with
+        {
+            Step = PeerText.Safe(record.Step),
+
+            // A hospital whose training failed sends the largest loss, which would distort the mean.
+            Loss = double.IsFinite(record.Loss) && record.Failed == 0 ? record.Loss : null,
+            Failed = record.Failed,
+            ByHospitals = FindTest(record) is { } test ? ParseDetails(test) : null,
+            Tested = DescribeTest(record),
+            Records = record.TotalWeight,
+            WeightsSha256 = record.Model == default ? null : $"{record.Model}",
+        };
+    }
+
+    /// <summary>The hospitals' evaluation in a round; null if they made none. They test the model that the round
+    /// starts from.</summary>
+    public static string? DescribeTest(RoundRecord record)
+    {
+        if (FindTest(record) is not { } figure || !double.IsFinite(figure.Value))
+            return null;
+        var model = record.Iteration switch
+        {
+            0 => "the final model",
+            1 => "the start model",
+            _ => $"the model of training round {record.Iteration - 1}",
+        };
+        return $"{PeerText.Safe(figure.Name)} {NumberText.Of(figure.Value, 4)} of {model}";
+    }
+
+    /// <summary>The lines that <c>rounds explain</c> adds for a researcher.</summary>
+    public static IEnumerable<string> Explain(CommittedRound round, RoundRecord record)
+    {
+        if (record.Shortened > 0)
+            yield return $"{record.Shortened} hospitals scaled their update down to job.secure-aggregation.range.";
+        if (!record.TensorsBeyond.IsEmpty)
+            yield return PeerText.Safe(
+                $"These tensors exceeded their range: {string.Join(", ", record.TensorsBeyond)}.");
+        if (record.Failed > 0)
+            yield return $"The {RoundText.DescribeFailures(round)}. The log of such a hospital says why.";
+        if (round.WeightsSha256 is { } model)
+            yield return $"Model {model}";
+    }
+
+    /// <summary>The loss and the hospitals' test by round of training. A curve without points is left out.</summary>
+    public static ImmutableArray<RoundGrid.Curve> ListCurves(IEnumerable<RoundRecord> records)
+    {
+        var rounds = records.Where(round => round.Iteration > 0).ToList();
+        var losses = rounds.Where(round => round.Failed == 0).Select(round => (double[])[round.Iteration, round.Loss]);
+        List<RoundGrid.Curve> curves = [Thin("Training loss", losses)];
+
+        // A round tests the model that it starts from.
+        if (rounds.FindAll(round => FindTest(round) is not null) is [var first, ..] tested)
+            curves.Add(Thin(
+                $"{FindTest(first)!.Name} at the hospitals",
+                tested.Select(round => (double[])[round.Iteration - 1, FindTest(round)!.Value])));
+        return [.. curves.Where(curve => curve.Points.Length > 0)];
+    }
+
+    private static RoundFigure? FindTest(RoundRecord round) => round.FindFigure(RoundFigure.ByHospitals);
+
+    private static JsonElement? ParseDetails(RoundFigure figure)
+    {
+        try
+        {
+            return JsonElement.Parse(figure.Details);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static RoundGrid.Curve Thin(string name, IEnumerable<double[]> points)
+    {
+        var known = points.Where(point => double.IsFinite(point[1])).ToList();
+        var every = known.Count / MostPoints + 1;
+        var kept = known.Where((_, place) => place % every == 0 || place == known.Count - 1);
+        return new RoundGrid.Curve(name, [.. kept]);
+    }
+}

@@ -1,0 +1,190 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>
+/// All that a hospital has computed from the sums of one job. A hospital never takes a state from anybody: each one
+/// follows from <see cref="Fold"/>. So the limits of the analysis hold even if a sum was forged. Immutable.
+/// </summary>
+public sealed class JobHistory
+{
+    private RoundTask? _planned;
+
+    private JobHistory(AnalysisRun run, State state, ImmutableList<RoundRecord> rounds, Digest link, Fault? end = null)
+    {
+        Run = run;
+        State = state;
+        Rounds = rounds;
+        Link = link;
+        try
+        {
+            End = end;
+            NextStep = end is null ? run.NextStep(state) : null;
+        }
+        catch (FaultException e)
+        {
+            End = e.Faults[0];
+        }
+    }
+
+    public AnalysisRun Run { get; }
+
+    public State State { get; }
+
+    /// <summary>One record for each sum.</summary>
+    public ImmutableList<RoundRecord> Rounds { get; }
+
+    /// <summary>A running hash of the job, and of the offer and the hospitals of every sum.</summary>
+    public Digest Link { get; }
+
+    /// <summary>Null if the job is finished, or if a sum has ended it.</summary>
+    public Step? NextStep { get; }
+
+    /// <summary>Why a sum has ended the job; else null.</summary>
+    public Fault? End { get; }
+
+    public int NextRound => Rounds.Count + 1;
+
+    /// <summary>The hospitals that are in at least one sum.</summary>
+    public IEnumerable<HospitalId> Hospitals => Rounds.SelectMany(round => round.Included).Distinct();
+
+    /// <summary>Whether <see cref="Write"/> loses nothing. A trained model needs a step that describes it.</summary>
+    public bool CanBeStored => NextStep is not null && (Trained is null || NextStep.Model is not null);
+
+    // The model of the last step that improved one.
+    private IJobModel? Trained { get; init; }
+
+    /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
+    /// <exception cref="FaultException">The weights do not fit the job.</exception>
+    public static JobHistory Begin(AnalysisRun run, GlobalModel weights) => new(run, run.Start(weights), [], run.Hash);
+
+    /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
+    public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts)
+    {
+        if (parts is not [var header, var findings, var weights, var kept]
+            || OutcomeJson.Read<Stored>(header) is not { } stored)
+            return null;
+        var state = new State(Findings.Parse(findings), ReadModel(weights))
+        {
+            Kept = ReadModel(kept),
+            Sums = stored.Rounds.Length,
+        };
+        if (stored.Run != run.Hash || stored.State != state.Hash || state.Findings.KeptModel != state.Kept.Hash)
+            return null;
+        var hasTrained = stored.Rounds.Any(round => round.Iteration > 0);
+        return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
+        {
+            Trained = hasTrained ? run.NextStep(state)?.Model : null,
+        };
+    }
+
+    /// <summary>The parts of the hospital's own file of this history. They share the state's memory.</summary>
+    public ImmutableArray<ReadOnlyMemory<byte>> Write() =>
+    [
+        OutcomeJson.Write(new Stored(Run.Hash, State.Hash, Link, [.. Rounds])),
+        State.Findings.Bytes.AsMemory(),
+        State.Weights.ToBytes().AsMemory(),
+        State.Kept.ToBytes().AsMemory(),
+    ];
+
+    /// <summary>The round in which these hospitals answer the next step.</summary>
+    /// <inheritdoc cref="AnalysisRun.PlanRound(State, ImmutableArray{HospitalId})" path="/exception"/>
+    public RoundTask Plan(ImmutableArray<HospitalId> cohort)
+    {
+        if (_planned is { } known && (known.Cohort == cohort || known.Cohort.SequenceEqual(cohort)))
+            return known;
+        return _planned = Run.PlanRound(State, NextStep!, cohort);
+    }
+
+    /// <summary>Everything that the hospitals of a round must agree on. Masks cancel only between equal shapes.
+    /// </summary>
+    /// <inheritdoc cref="RoundTask.Code" path="/exception"/>
+    public SumShape Describe(RoundTask round)
+    {
+        var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash);
+        round.Code.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
+        round.Step.Noise?.WriteTo(plan, round.Cohort.Length);
+        return new SumShape(round.Code.RingBits, round.Code.Words, round.Thresholds, plan.Seal());
+    }
+
+    /// <summary>The <see cref="Link"/> after this sum.</summary>
+    public Digest Extend(SealedSum sum) =>
+        new CanonicalWriter("FA/history/v1").Digest(Link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals()).Seal();
+
+    /// <summary>The history after the next round. Null if no honest hospitals can have sent these words.</summary>
+    /// <param name="words">The open sum, after its tag has passed.</param>
+    public JobHistory? Fold(SealedSum sum, ReadOnlyMemory<byte> words)
+    {
+        var round = Plan(sum.Offer.Cohort);
+        var hospitals = sum.ListHospitals();
+        if (round.Code.Decode(words, hospitals.Length) is not { } decoded)
+            return null;
+        var (next, end) = TryFold(round, decoded);
+        var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);
+        if (end is not null)
+            record = record with { Iteration = 0 };
+        return new JobHistory(Run, next, Rounds.Add(record), Extend(sum), end)
+        {
+            Trained = end is null ? round.Step.Model ?? Trained : Trained,
+        };
+    }
+
+    /// <summary>What the job publishes if it ends here. Before its last round, this is its newest model.</summary>
+    /// <param name="members">The hospitals of the job's study.</param>
+    public JobOutcome Conclude(ImmutableArray<HospitalId> members)
+    {
+        if (NextStep is not null || End is not null)
+            return ConcludeEarly(End);
+        try
+        {
+            var result = Run.Finish(State, Rounds, members);
+            return new JobOutcome(result.ToBytes(), Fault: null, result.Parameters, [.. Rounds]) { IsFinal = true };
+        }
+        catch (FaultException e)
+        {
+            return ConcludeEarly(e.Faults[0]);
+        }
+    }
+
+    private static GlobalModel ReadModel(byte[] bytes) =>
+        bytes.Length == 0 ? GlobalModel.None : GlobalModel.Unread(bytes, Digest.Of(bytes));
+
+    private (State Next, Fault? End) TryFold(RoundTask round, DecodedSum sum)
+    {
+        var unchanged = State with { Loss = double.NaN, Figures = [] };
+        try
+        {
+            return round.FindShortage(sum) is { } shortage ? (unchanged, shortage) : (Run.Fold(round, sum), null);
+        }
+        catch (FaultException e)
+        {
+            return (unchanged, e.Faults[0] with { What = $"Round {NextRound}: {e.Faults[0].What}" });
+        }
+    }
+
+    // An exact fit that is not finished has no estimates.
+    private JobOutcome ConcludeEarly(Fault? fault)
+    {
+        var outcome = new JobOutcome(Result: null, fault, Model: default, [.. Rounds]) { IsFinal = fault is not null };
+        if (Trained is not { } model || Run.Limits.IsExact)
+            return outcome;
+        var summary = new RoundSummary(Run, Run.Quorum, Rounds);
+        var described = summary.Begin() with { Model = JsonNode.Parse(model.Description)!.AsObject() };
+        var iteration = Rounds.Last(round => round.Iteration > 0).Iteration;
+        var cause = fault is null ? "" : $" It has failed with {fault.Code}.";
+        var result = summary.Complete(described).WithWeights(model, State.Weights).Warn(
+            JobFaults.JobNotDone,
+            $"The job is not done. This model is from round {iteration} of {model.Rounds}.{cause}");
+        if (Run.Limits.CanHoldRows)
+            result = Disclosure.WarnOfRows(result);
+        return outcome with { Result = result.ToBytes(), Model = result.Parameters };
+    }
+
+    private sealed record Stored(Digest Run, Digest State, Digest Link, ImmutableArray<RoundRecord> Rounds);
+}

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>A round, as each hospital records it when it folds the sum. Researchers get it encrypted. The hub has only
+/// a <see cref="CommittedSum"/>.</summary>
+/// <param name="Model">SHA-256 of the job's weights after the round.</param>
+public sealed record RoundRecord(
+    RoundId Id, ImmutableArray<HospitalId> Included, ImmutableArray<Dropout> Dropped, Digest Model)
+{
+    /// <summary>The name of the round's step, such as prepare, train or evaluate.</summary>
+    public string Step { get; init; } = "";
+
+    /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
+    public int Iteration { get; init; }
+
+    /// <summary>The sum of the hospitals' weights.</summary>
+    public long TotalWeight { get; init; }
+
+    /// <summary>Mean training loss of the model at the start of the round, over the patients of the survivors that sent
+    /// a loss. NaN if none did; infinite if a loss was beyond 1e9.</summary>
+    public double Loss { get; init; } = double.NaN;
+
+    /// <summary>What the analysis has measured in this round.</summary>
+    public ImmutableArray<RoundFigure> Figures { get; init; } = [];
+
+    /// <summary>How many survivors had an update beyond the range. Such an update is shortened as a whole. Not
+    /// counted with noise.</summary>
+    public int Shortened { get; init; }
+
+    /// <summary>The names of tensors that exceeded their range at a survivor. Empty with noise.</summary>
+    public ImmutableArray<string> TensorsBeyond { get; init; } = [];
+
+    /// <summary>How many survivors failed to train: weights or loss were not finite. Not counted with noise.</summary>
+    public int Failed { get; init; }
+
+    /// <summary>Payload bytes from the hospitals.</summary>
+    public long BytesUp { get; init; }
+
+    /// <summary>Payload bytes to the hospitals: one sum for each.</summary>
+    public long BytesDown { get; init; }
+
+    public TimeSpan Duration { get; init; }
+
+    /// <summary>The figure with this key; null if the round has none.</summary>
+    public RoundFigure? FindFigure(string key) => Figures.FirstOrDefault(figure => figure.Key == key);
+
+    /// <summary>The record with what only the hub knows: why hospitals dropped out, the traffic and the time.</summary>
+    public RoundRecord Complete(CommittedSum known) => this with
+    {
+        Included = known.Included,
+        Dropped = known.Dropped,
+        BytesUp = known.BytesUp,
+        BytesDown = known.BytesDown,
+        Duration = known.Duration,
+    };
+
+    /// <summary>The rounds that improved the model, numbered from 1.</summary>
+    public static ImmutableArray<RoundRecord> ListIterations(IEnumerable<RoundRecord> rounds) =>
+    [
+        .. rounds.Where(record => record.Iteration > 0)
+            .Select(record => record with { Id = record.Id with { Round = record.Iteration } }),
+    ];
+}
+
+/// <summary>One measurement of a round. Only its analysis knows what it means.</summary>
+/// <param name="Key">Says who measured. It is also the key of the details in JSON for people.</param>
+/// <param name="Name">The name of the main figure, for people.</param>
+/// <param name="Value">The main figure; NaN if it is undefined.</param>
+/// <param name="Details">All figures, as a JSON object.</param>
+public sealed record RoundFigure(string Key, string Name, double Value, string Details)
+{
+    /// <summary>The key of the hospitals' own test of the model that the round started from.</summary>
+    public const string ByHospitals = "byHospitals";
+}

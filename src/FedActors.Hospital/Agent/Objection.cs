@@ -1,0 +1,40 @@
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>Why a hospital takes no further part in an attempt.</summary>
+/// <param name="Detail">Whole sentences. They hold no patient's value.</param>
+/// <param name="Number">The number of the fault that the detail describes; null if it has none.</param>
+public sealed record Objection(DropReason Reason, string Detail, FaultNumber? Number = null)
+{
+    /// <inheritdoc cref="RoundProtocol.Declined.Subject"/>
+    public int Subject { get; init; }
+
+    /// <inheritdoc cref="RoundProtocol.Declined.Ledger"/>
+    public SignedLedgerHead? Ledger { get; init; }
+
+    /// <summary>The objection with its number in front of its sentences.</summary>
+    public static Objection Of(DropReason reason, FaultNumber number, string what) =>
+        new(reason, $"{number.Code()}: {what}", number);
+
+    public static Objection Unapproved(StudyProtocol.Answer answer) =>
+        new(DropReason.NotApproved, $"{answer}", answer.Number);
+
+    public RoundProtocol.Declined ToMessage(RoundId id, HospitalId hospital) =>
+        new(id, hospital, Reason, Detail) { Number = Number, Subject = Subject, Ledger = Ledger };
+}
+
+/// <summary>Ends the answer to a message of the hub with an <see cref="Agent.Objection"/>.</summary>
+public sealed class ObjectionException(Objection objection) : Exception(objection.Detail)
+{
+    /// <inheritdoc cref="Objection.Of"/>
+    public ObjectionException(DropReason reason, FaultNumber number, string what)
+        : this(Objection.Of(reason, number, what))
+    {
+    }
+
+    public Objection Objection => objection;
+}

@@ -1,0 +1,56 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>
+/// Checks the step that a hospital has derived against its policy. No rule sees a patient, because a refusal must not
+/// reveal one. But a step can follow from sums. So after the first round only researchers may read the reason.
+/// </summary>
+public static class StepRules
+{
+    /// <summary>Why the hospital does not answer this round; null if it does.</summary>
+    public static Objection? Check(RoundTask round, HospitalSite site)
+    {
+        var policy = site.Privacy?.Policy;
+        if (CheckPolicy(round, site) is { } refusal)
+            return new Objection(DropReason.PrivacyRefused, $"{refusal}", refusal.Number);
+        if (CheckRemaining(round, site) is { } tooFew)
+            return Objection.Of(DropReason.PrivacyRefused, tooFew.Number, $"{tooFew.What} {tooFew.Fix}");
+        var cap = round.Step.WeightCap;
+        if (policy is not null && PolicyRules.CheckWeight(policy, cap).Refusal is not null)
+            return Objection.Of(DropReason.WeightAboveCap, InputFaults.ValueOutOfRange,
+                $"Its nominal-patients are more than job.secure-aggregation.weight-cap = {cap} allows.");
+        if (round.Step.FindFault() is { } fault)
+            return Objection.Of(DropReason.Refused, fault.Number, fault.What);
+        return null;
+    }
+
+    private static PrivacyRefusal? CheckPolicy(RoundTask round, HospitalSite site)
+    {
+        var policy = site.Privacy?.Policy;
+        var limits = policy is null ? site.Updates : policy.Updates;
+        if (PolicyRules.Refuse(round, policy, limits) is { } refusal)
+            return refusal;
+        var job = round.Run.Job;
+        if (!job.HasNoise && policy is null && site.Security.WithoutNoise == WithoutNoise.Refuse)
+            return new PrivacyRefusal.NoiseMissing();
+        var patientId = site.Privacy?.PatientId;
+        if (job.HasNoise && job.Privacy.PatientId is { } asked && asked != patientId)
+            return new PrivacyRefusal.UnitMismatch(asked, patientId);
+        return null;
+    }
+
+    // The count is a total, so this refusal reveals nothing about this hospital. A simulation has no limits.
+    private static Fault? CheckRemaining(RoundTask round, HospitalSite site)
+    {
+        if (site is { Privacy: null, Updates: null })
+            return null;
+        var minimum = site.Privacy?.Policy.MinimumCohort ?? RemainingHospitals.UsualMinimum;
+        return round.State.Find<RemainingHospitals>()?.Check(minimum);
+    }
+}

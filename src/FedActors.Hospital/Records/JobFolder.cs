@@ -1,0 +1,110 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using FedActors.Hospital.Faults;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>
+/// A hospital's files of its jobs: <c>jobs/STUDY.JOB.keys</c>, <c>.state</c>, <c>.result</c> and <c>.model</c>. A file
+/// is a list of parts, each after its length in four bytes. Only the node's user can read them.
+/// </summary>
+/// <param name="folder">Created with the first file.</param>
+/// <param name="isFlushed">Whether each write waits for the disk. A node must wait. A simulation need not.</param>
+public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
+{
+    /// <summary>The name of the folder within a node's data folder.</summary>
+    public const string Name = "jobs";
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The files that a backup holds. Keys would open recorded sums, and a state is useless without them.
+    /// </summary>
+    public static ImmutableArray<JobFile> BackedUp { get; } = [JobFile.Model, JobFile.Result];
+
+    public ImmutableArray<string> ListJobs() => Use(ImmutableArray<string> () =>
+    {
+        if (!Directory.Exists(folder))
+            return [];
+        var names = Directory.GetFiles(folder).Where(path => !path.EndsWith(".tmp", StringComparison.Ordinal));
+        return [.. names.Select(path => Path.GetFileNameWithoutExtension(path)).Distinct().Order()];
+    });
+
+    public IReadOnlyList<byte[]>? Read(string job, JobFile file) => Use(() =>
+    {
+        var path = NameFile(job, file);
+        if (!File.Exists(path))
+            return null;
+        using var reader = new BinaryReader(File.OpenRead(path));
+        return ReadParts(reader);
+    });
+
+    public void Write(string job, JobFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) => Use(() =>
+    {
+        var path = NameFile(job, file);
+        PrivateFile.MakeFolder(folder);
+        File.Delete($"{path}.tmp");
+        using (var stream = PrivateFile.Create($"{path}.tmp"))
+        {
+            WriteParts(stream, parts);
+            stream.Flush(isFlushed);
+        }
+        File.Move($"{path}.tmp", path, overwrite: true);
+        if (isFlushed)
+            FolderFlush.Of(path);
+        return true;
+    });
+
+    public void Delete(string job, JobFile file) => Use(() =>
+    {
+        if (!Directory.Exists(folder))
+            return false;
+        File.Delete($"{NameFile(job, file)}.tmp");
+        File.Delete(NameFile(job, file));
+        return true;
+    });
+
+    public string NameFile(string job, JobFile file) => Path.Combine(folder, $"{job}.{EnumText.Of(file)}");
+
+    private static void WriteParts(Stream stream, ImmutableArray<ReadOnlyMemory<byte>> parts)
+    {
+        Span<byte> length = stackalloc byte[sizeof(int)];
+        foreach (var part in parts)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(length, part.Length);
+            stream.Write(length);
+            stream.Write(part.Span);
+        }
+    }
+
+    private static List<byte[]>? ReadParts(BinaryReader reader)
+    {
+        var stream = reader.BaseStream;
+        var parts = new List<byte[]>();
+        while (stream.Length - stream.Position >= sizeof(int))
+        {
+            var length = reader.ReadInt32();
+            if (length < 0 || length > stream.Length - stream.Position)
+                return null;
+            parts.Add(reader.ReadBytes(length));
+        }
+        return stream.Position == stream.Length ? parts : null;
+    }
+
+    private T Use<T>(Func<T> use)
+    {
+        try
+        {
+            lock (_gate)
+                return use();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable,
+                $"The files of a job cannot be used: {e.Message.TrimEnd('.')}.", folder,
+                "Free some disk space, and check that this user may use the node's data folder."));
+        }
+    }
+}

@@ -1,0 +1,258 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>One job's keys at a hospital: the job keys of its key file, the current epoch, and the open attempt. See
+/// BlindSums.md.</summary>
+public sealed class BlindSums : ISumProtection
+{
+    private JobKeys? _keys;
+
+    // The hospitals whose newest Hello says that they review no result. The key file holds them too.
+    private ImmutableSortedSet<HospitalId> _automatic = [];
+    private Greeting? _greeting;
+    private Epoch? _epoch;
+    private GuardedAttempt? _guarded;
+
+    public void Exchange(IRoundMessage message, int lastRound, SessionCall call)
+    {
+        if (message is EpochProtocol.HelloWanted wanted)
+        {
+            call.Reply(Greet(wanted, lastRound, call));
+            return;
+        }
+
+        // Connections repeat messages.
+        if (message is EpochProtocol.AllKeys { Epoch: var named } && named != _greeting?.Exchange.Sent?.Epoch)
+            return;
+        var greeting = _greeting ?? throw LackKeys();
+        try
+        {
+            if (message is EpochProtocol.Members members)
+                call.Reply(Answer(members, greeting, call));
+            else
+                Complete((EpochProtocol.AllKeys)message, greeting, call);
+        }
+        catch (Exception e) when (e is FaultException or ObjectionException)
+        {
+            EndGreeting();
+            throw;
+        }
+    }
+
+    public SecretKey RequireEpoch(Digest epoch, SessionCall call) =>
+        GetEpoch(call).Id == epoch ? _keys!.Find(_epoch!.KeyId)! : throw LackKeys();
+
+    public void Check(Offer offer, RoundTask round, LastRelease last, SessionCall call)
+    {
+        GetEpoch(call).Check(offer);
+        if (OfferRules.Check(offer, round, last, call.Job, call.StudyHospitals) is { } objection)
+            throw new ObjectionException(objection);
+    }
+
+    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionCall call, out bool isWellFormed)
+    {
+        var offer = sum.Offer;
+        var epoch = GetEpoch(call);
+        if (_keys!.Find(offer.KeyId) is not { } key || !epoch.AllowsKey(offer))
+            throw new ObjectionException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
+                $"No member of the epoch has given this hospital a key for the sum of round {offer.Id.Round}.");
+        var seal = new Seal(key, offer, shape);
+        isWellFormed = seal.Fits(sum) && OfferRules.CheckHospitals(offer, call.Job, call.StudyHospitals) is null;
+        if (!isWellFormed || seal.Open(sum) is not { } words)
+            return null;
+        return words;
+    }
+
+    public IRoundAnswer Mask(Offer offer, SumShape shape, byte[] vector, SessionCall call)
+    {
+        EndAttempt();
+        var seal = new Seal(RequireEpoch(offer.Epoch, call), offer, shape);
+        var keys = _epoch!.Use(offer, seal);
+        var note = call.Job.Outline.HasNoise ? call.Site.SignLedgerHead() : null;
+        if (!offer.IsGuarded)
+            return keys.MaskDirectly(vector, note);
+        _guarded = new GuardedAttempt(keys, vector, note, call.Random);
+        return _guarded.Deal;
+    }
+
+    public IRoundAnswer Answer(IRoundMessage question, SessionCall call)
+    {
+        GetEpoch(call);
+        if (_guarded is not { } attempt || attempt.Id != question.Id)
+            throw LackKeys();
+        try
+        {
+            return question switch
+            {
+                RoundProtocol.Inbox inbox => attempt.Answer(inbox),
+                RoundProtocol.Survivors survivors => attempt.Answer(survivors, call.Site.Security.Key),
+                _ => attempt.Answer((RoundProtocol.UnmaskRequest)question, call.Roster),
+            };
+        }
+        catch (FaultException)
+        {
+            EndAttempt();
+            throw;
+        }
+    }
+
+    public void EndAttempt()
+    {
+        _guarded?.Dispose();
+        _guarded = null;
+    }
+
+    // A hospital whose Hello this one has never seen counts as reviewing. The voters come from the first sum, because
+    // the results of all rounds share it.
+    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionCall call)
+    {
+        var reviewers = history.Hospitals.Except(_automatic);
+        var hasVoters = !call.Job.Outline.HasNoise && !history.Rounds.IsEmpty;
+        return new ReleaseRule([.. reviewers], hasVoters ? history.Rounds[0].Included : []);
+    }
+
+    public void Dispose()
+    {
+        EndGreeting();
+        EndEpoch();
+        _keys?.Dispose();
+        _keys = null;
+    }
+
+    private static ObjectionException LackKeys() => new(
+        DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The hospital does not have the keys of this attempt.");
+
+    private EpochProtocol.HelloSent Greet(EpochProtocol.HelloWanted wanted, int lastRound, SessionCall call)
+    {
+        if (_greeting?.Ticket != wanted.Ticket)
+        {
+            EndGreeting();
+            _keys ??= LoadKeys(call);
+            var head = call.Job.Outline.HasNoise ? ShowLedger(wanted, call) : null;
+            var reviews = call.Site.Review is not null;
+            var exchange = new KeyExchange(call.Site.ToSigner(), call.Job.Hash, lastRound, reviews, head);
+            _greeting = new Greeting(wanted.Ticket, exchange, call.Witness);
+        }
+        return new EpochProtocol.HelloSent(wanted.Id, wanted.Ticket, _greeting.Exchange.Hello);
+    }
+
+    // The ledger must contain every head that this hospital has signed.
+    private static SignedLedgerHead ShowLedger(EpochProtocol.HelloWanted wanted, SessionCall call)
+    {
+        var rules = call.Site.Privacy;
+        var refusal = rules?.ForRound(call.Site.Security.Key.Public) is { } privacy
+            ? privacy.Compare(wanted.Ledgers, call.Hospital)
+            : rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing();
+        if (refusal is not null)
+            throw new ObjectionException(new Objection(DropReason.PrivacyRefused, $"{refusal}", refusal.Number));
+        return call.Site.SignLedgerHead()!;
+    }
+
+    private EpochProtocol.Keys Answer(EpochProtocol.Members members, Greeting greeting, SessionCall call)
+    {
+        var keys = greeting.Exchange.Answer(members, call.StudyHospitals, _keys!, call.Site.ToSigner());
+        if (!call.Job.Outline.HasNoise)
+            return keys;
+        foreach (var hello in members.Hellos.Where(hello => hello.Hospital != call.Hospital))
+            CheckLedger(hello, greeting.Witness, call.Roster);
+        return keys;
+    }
+
+    private static void CheckLedger(Hello hello, LedgerWitness witness, Roster roster)
+    {
+        var isShown = hello.Ledger is { } head && head.Hospital == hello.Hospital
+            && head.IsSignedBy(roster.KeyOf(hello.Hospital)!);
+        var ahead = witness.Against(hello.Hospital, hello.Ledger);
+        if (isShown && ahead is null)
+            return;
+        var objection = Objection.Of(DropReason.Withdrew, SumFaults.SecaggLedgerBehind,
+            $"The privacy ledger of {hello.Hospital} is missing, or lacks a record that this hospital has seen.");
+        throw new ObjectionException(objection with { Ledger = ahead });
+    }
+
+    private void Complete(EpochProtocol.AllKeys all, Greeting greeting, SessionCall call)
+    {
+        var epoch = greeting.Exchange.Complete(all.Parcels, _keys!, call.Site.ToSigner());
+        EndGreeting();
+        EndEpoch();
+        call.Tell(new SessionNews.EpochBegun());
+        var reviewing = epoch.Hellos.Where(hello => hello.Reviews).Select(hello => hello.Hospital);
+        _automatic = _automatic.Union(epoch.Members).Except(reviewing);
+        // Without its key file, the hospital must not upload.
+        try
+        {
+            SaveKeys(call);
+            _epoch = epoch;
+        }
+        catch (ObjectionException)
+        {
+            epoch.Dispose();
+            throw;
+        }
+
+        ImmutableArray<SignedLedgerHead> heads =
+            [.. epoch.Hellos.Select(hello => hello.Ledger).OfType<SignedLedgerHead>()];
+        if (call.Witness.NewsIn(heads.RemoveAll(head => head.Hospital == call.Hospital), call.Roster) is [_, ..] news)
+            call.Effects.Write(new LedgersWitnessed(news));
+    }
+
+    private JobKeys LoadKeys(SessionCall call)
+    {
+        var keys = new JobKeys();
+        if (call.Read(call.JobName, JobFile.Keys) is not [var secret, var automatic])
+            return keys;
+        keys.Import(secret);
+        CryptographicOperations.ZeroMemory(secret);
+        _automatic = [.. OutcomeJson.Read<HospitalId[]>(automatic) ?? []];
+        return keys;
+    }
+
+    private void SaveKeys(SessionCall call)
+    {
+        using var exported = _keys!.Export();
+        var secret = exported.Span.ToArray();
+        try
+        {
+            call.Write(call.JobName, JobFile.Keys, secret, OutcomeJson.Write(_automatic.ToArray()));
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(secret);
+        }
+    }
+
+    private Epoch GetEpoch(SessionCall call)
+    {
+        if (_epoch?.HasSameMembers(call.Roster) == false)
+            EndEpoch();
+        return _epoch ?? throw LackKeys();
+    }
+
+    private void EndGreeting()
+    {
+        _greeting?.Exchange.Dispose();
+        _greeting = null;
+    }
+
+    private void EndEpoch()
+    {
+        EndAttempt();
+        _epoch?.Dispose();
+        _epoch = null;
+    }
+
+    /// <param name="Witness">As it was before this hospital's Hello. A head from another job's later round would make
+    /// the other Hellos look old.</param>
+    private sealed record Greeting(long Ticket, KeyExchange Exchange, LedgerWitness Witness);
+}

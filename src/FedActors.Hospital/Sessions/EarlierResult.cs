@@ -1,0 +1,107 @@
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>The released result of a job that a later job starts from. A hospital that lacks it imports it from
+/// another one. This is the only state that a hospital ever imports, so it needs the signatures of n_c + 1 hospitals.
+/// </summary>
+internal sealed class EarlierResult
+{
+    private readonly string _job;
+    private readonly JobResult _result;
+
+    private EarlierResult(string job, JobOutcome outcome)
+    {
+        _job = job;
+        _result = JobResult.Parse(outcome.Result);
+        Parameters = outcome.Model;
+        IsLast = outcome.IsFinal || _result.Privacy.Epsilon is null;
+    }
+
+    /// <summary>As <see cref="ResultClaim.Model"/>.</summary>
+    public Digest Parameters { get; }
+
+    public JobResult Result => _result;
+
+    /// <summary>Whether the job can have no later result. With noise, an aborted job can go on after an export.
+    /// </summary>
+    public bool IsLast { get; }
+
+    /// <summary>Null if the hospital has no released result of this job.</summary>
+    public static EarlierResult? Find(string job, SessionCall call)
+    {
+        if (KeptResult.Read(job, call) is not { Hold: null } kept)
+            return null;
+        return JobOutcome.Parse(kept.Outcome) is { Result: not null } outcome ? new EarlierResult(job, outcome) : null;
+    }
+
+    /// <summary>The result that the call's job starts from, for another member of the epoch. Empty if this hospital
+    /// lacks it too.</summary>
+    public static Payload Pack(SecretKey jobKey, SessionCall call)
+    {
+        if (call.Job.Job.Terms.EarlierJob is not { } name || Find(name, call) is not { IsLast: true })
+            return Payload.Empty;
+        var kept = KeptResult.Read(name, call)!;
+        var header = OutcomeJson.Write(new KeptResult(kept.Job, kept.Outcome, kept.Answers));
+        var weights = call.Read(name, JobFile.Model) is [var bytes] ? bytes : [];
+        // JSON has no zero byte.
+        return Payload.Of(ResultPart.Start.Encrypt(jobKey, [.. header, 0, .. weights], call.Random));
+    }
+
+    /// <summary>Checks and keeps what another hospital has packed.</summary>
+    /// <exception cref="ObjectionException">It is not the signed result of the earlier job.</exception>
+    public static void Import(Payload packed, SecretKey jobKey, SessionCall call)
+    {
+        var terms = call.Job.Job.Terms;
+        var bytes = ResultPart.Start.Decrypt(jobKey, packed.Bytes) ?? [];
+        var end = Array.IndexOf(bytes, (byte)0);
+        var kept = end < 0 ? null : OutcomeJson.Read<KeptResult>(bytes.AsSpan(0, end));
+        var weights = bytes.AsMemory(end + 1);
+        if (kept is null || !IsProven(kept, weights.Span, terms.StartFrom!, call))
+            throw new ObjectionException(DropReason.Refused, SumFaults.SecaggStartUnknown,
+                $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
+                + "with enough signatures.");
+        call.Write(terms.EarlierJob!, JobFile.Model, weights);
+        new KeptResult(kept.Job, kept.Outcome, kept.Answers).Write(terms.EarlierJob!, call);
+    }
+
+    /// <summary>Whether a job that brings this model would name it so.</summary>
+    public bool IsNamed(Digest start) =>
+        _result.WeightsSha256 is not null && (start == Parameters || $"{start}" == _result.ModelSha256);
+
+    /// <exception cref="ObjectionException">The hospital has lost the weights.</exception>
+    public GlobalModel ReadWeights(SessionCall call)
+    {
+        if (call.Read(_job, JobFile.Model) is [var bytes] && Digest.Of(bytes) is var hash
+            && $"{hash}" == _result.WeightsSha256)
+            return GlobalModel.Unread(bytes, hash);
+        throw new ObjectionException(
+            DropReason.Refused, SumFaults.SecaggStartUnknown, $"This hospital has lost the model of job '{_job}'.");
+    }
+
+    private static bool IsProven(KeptResult kept, ReadOnlySpan<byte> weights, string name, SessionCall call)
+    {
+        if (JobOutcome.Parse(kept.Outcome) is not { Result: { } bytes } outcome)
+            return false;
+        var study = call.Permit.Study;
+        var claim = ResultClaim.ComputeHash(study, kept.Job, Digest.Of(bytes), outcome.Model);
+        var signers = kept.Answers.Select(answer => ResultAnswer.Parse(answer)).OfType<ResultAnswer>()
+            .Where(answer => answer.Verdict == ResultVerdict.Computed && answer.IsGenuine(study, claim, call.Roster))
+            .DistinctBy(answer => answer.Hospital).Count();
+        // Until an honest hospital has signed the result, its own number of colluders proves nothing.
+        if (signers <= Thresholds.DefaultCorrupt(study.Plan.Hospitals.Length))
+            return false;
+        var earlier = new EarlierResult(name, outcome);
+        var result = earlier.Result;
+        return earlier.IsLast && signers > (result.SecureAggregation?.ToleratedColluders ?? 0) && result.Job == name
+            && (weights.IsEmpty ? result.WeightsSha256 is null : result.WeightsSha256 == $"{Digest.Of(weights)}");
+    }
+}

@@ -1,0 +1,296 @@
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>
+/// A hospital's side of the protocol for one job: everything between the hub's messages and the step that the hospital
+/// answers. It computes for long and waits for the disk, so only the <see cref="SessionWorker"/> calls it. It sees no
+/// patient. Not thread-safe.
+/// </summary>
+public sealed class JobSession(ISumProtection protection) : IDisposable
+{
+    private readonly JobReplay _replay = new(protection);
+    private readonly ReaderMail _mail = new();
+    private readonly HashSet<FaultNumber?> _logged = [];
+    private Question? _waiting;                                                 // for sums, or for the job's start
+    private KeptVector? _kept;
+    private Sent? _sent;
+
+    /// <summary>Answers a request into the call's effects. It never throws.</summary>
+    public void Handle(object request, SessionCall call)
+    {
+        var question = FindQuestion(request, call);
+        try
+        {
+            Dispatch(request, call);
+        }
+        catch (ObjectionException e)
+        {
+            Decline(question, e.Objection, call);
+        }
+        catch (FaultException e)
+        {
+            var fault = e.Faults[0];
+            Decline(question, Objection.Of(DropReason.Withdrew, fault.Number, fault.What), call);
+        }
+        // The hub's messages can cause any exception, and must not stop the hospital's other jobs.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            call.Effects.Error("{Number}: an unexpected error stopped a step at {Hospital}: {Reason}",
+                OwnFaults.Unexpected.Code(), call.Hospital, UnexpectedError.Locate(e));
+            const string Detail = "An unexpected error occurred at the hospital. See the hospital's log.";
+            Decline(question, new Objection(DropReason.Failed, Detail), call);
+        }
+    }
+
+    public void Dispose()
+    {
+        protection.Dispose();
+        _mail.Dispose();
+        ForgetVector();
+        _sent = null;
+    }
+
+    // The question that an objection answers; null if nobody waits.
+    private Question? FindQuestion(object request, SessionCall call) => request switch
+    {
+        RoundProtocol.Sums or RoundProtocol.StartSent => _waiting,
+        RoundProtocol.AttemptClosed or RoundProtocol.JobClosed => null,
+        IRoundMessage message => new Question(message, call.Sender),
+        SessionRequest.Mask mask => new Question(new RoundProtocol.Offered(mask.Offer, OfferStage.Usual), call.Sender),
+        SessionRequest.Repeat again =>
+            new Question(new RoundProtocol.Offered(again.Offer, OfferStage.Usual), call.Sender),
+        _ => null,
+    };
+
+    private void Dispatch(object request, SessionCall call)
+    {
+        switch (request)
+        {
+            case EpochProtocol.HelloWanted wanted:
+                _replay.Name(wanted, call);
+                protection.Exchange(wanted, _replay.FindLastRound(call), call);
+                break;
+            case EpochProtocol.Members or EpochProtocol.AllKeys:
+                protection.Exchange((IRoundMessage)request, lastRound: 0, call);
+                break;
+            case RoundProtocol.Offered or ResultProtocol.ResultWanted or ResultProtocol.ResultOffered:
+                Answer(new Question((IRoundMessage)request, call.Sender), call);
+                break;
+            case RoundProtocol.Sums sums when _waiting is { } waiting && _replay.Awaits(sums):
+                _replay.Fold(sums, waiting.Message.Id.Round, call);
+                Answer(waiting, call);
+                break;
+            case RoundProtocol.StartSent start when _waiting is { } waiting && _replay.History is null:
+                _replay.Begin(start.Start, protection.RequireEpoch(waiting.Epoch, call), call);
+                Answer(waiting, call);
+                break;
+            case RoundProtocol.Inbox or RoundProtocol.Survivors or RoundProtocol.UnmaskRequest:
+                Send(protection.Answer((IRoundMessage)request, call), call);
+                break;
+            case RoundProtocol.ModelWanted wanted:
+                var model = EarlierResult.Pack(protection.RequireEpoch(wanted.Epoch, call), call);
+                call.Reply(new RoundProtocol.ModelSent(wanted.Id, call.Hospital, model));
+                break;
+            case ResultProtocol.ReleaseWanted wanted:
+                call.Reply(ResultSigner.Release(wanted, call));
+                break;
+            case RoundProtocol.AttemptClosed closed:
+                EndAttempt(closed.Id);
+                break;
+            case RoundProtocol.JobClosed:
+                DeleteFiles(call);
+                break;
+            case SessionRequest own:
+                Dispatch(own, call);
+                break;
+        }
+    }
+
+    private void Dispatch(SessionRequest request, SessionCall call)
+    {
+        switch (request)
+        {
+            case SessionRequest.Mask mask:
+                Mask(mask, call);
+                break;
+            case SessionRequest.Repeat again when _sent?.Offer == again.Offer.Hash:
+                call.Reply(_sent.Answer);
+                break;
+            case SessionRequest.Repeat:
+                throw new ObjectionException(
+                    DropReason.NeedsKeys, SumFaults.SecaggSecretsLost,
+                    "The hospital does not have its answer any more.");
+            case SessionRequest.Decline decline:
+                EndAttempt(decline.Id);
+                var objection = decline.IsSealed ? Conceal(decline, call) : decline.Objection;
+                call.Reply(objection.ToMessage(decline.Id, call.Hospital));
+                break;
+            case SessionRequest.Store:
+                _replay.Store(call);
+                break;
+            case SessionRequest.Close:
+                Dispose();
+                break;
+        }
+    }
+
+    // Each of these questions is about the state after all rounds before its own.
+    private void Answer(Question question, SessionCall call)
+    {
+        var message = question.Message;
+        var key = protection.RequireEpoch(question.Epoch, call);
+        _waiting = null;
+        // The last upload can be as large as the sum that comes now.
+        if (_sent?.Answer.Id.IsBefore(message.Id) == true)
+            EndAttempt(_sent.Answer.Id);
+        if (_replay.Reach(message, call) is { } request)
+        {
+            _waiting = question;
+            call.Effects.Send(question.Sender, request);
+            return;
+        }
+
+        var history = _replay.History!;
+        if (_kept?.Round < history.NextRound)
+            ForgetVector();
+        if (message is RoundProtocol.Offered offered)
+            Derive(offered, history, question.Sender, call);
+        else
+            Sign(question, history, key, call);
+    }
+
+    private void Sign(Question question, JobHistory history, SecretKey key, SessionCall call)
+    {
+        IRoundAnswer answer = question.Message is ResultProtocol.ResultOffered offered
+            ? ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, call), call)
+            : ResultSigner.Propose(question.Message.Id, history, key, call);
+        call.Effects.Send(question.Sender, answer);
+        if (_replay.HasHeads)
+            call.Tell(new SessionNews.StorageDue());
+    }
+
+    private void Derive(RoundProtocol.Offered offered, JobHistory history, Peer sender, SessionCall call)
+    {
+        var offer = offered.Offer;
+        if (history.NextStep is not { } step)
+            throw new ObjectionException(new Objection(DropReason.Done, "The job has no further round."));
+        if (_mail.IsDue(offered, history, call) && IsUnreviewed(history, call))
+            call.Effects.Send(sender, new RoundProtocol.Reported(offer.Id, _mail.Report(offered, history, call)));
+        _replay.RequireOpen(call);
+
+        var draw = call.Job.DrawsHospitals && step.FullWeight is not null ? step.Iteration : 0;
+        if (offer.Draw != draw)
+            throw new ObjectionException(
+                new Objection(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
+        var round = history.Plan(offer.Cohort);
+        protection.Check(offer, round, _replay.ReadLastRelease(call), call);
+        var hasVector = _kept?.Plan == history.Describe(round).Plan;
+        call.Tell(new SessionNews.StepDerived(offered, round, hasVector, sender));
+    }
+
+    private void Mask(SessionRequest.Mask mask, SessionCall call)
+    {
+        var history = _replay.History!;
+        if (!ReferenceEquals(history.State, mask.Round.State))
+            return;
+        var shape = history.Describe(mask.Round);
+        _replay.NoteRelease();
+        var vector = mask.Update ?? _kept!.Vector;
+        // Without noise, a repeated attempt must get the same vector, even from a program that is not deterministic.
+        if (!call.Job.Outline.HasNoise && protection.RepeatsAnswers)
+        {
+            if (mask.Update is not null)
+                ForgetVector();
+            _kept = new KeptVector(history.NextRound, shape.Plan, vector);
+            vector = [.. vector];
+        }
+
+        _sent = null;
+        var answer = Send(protection.Mask(mask.Offer, shape, vector, call), call);
+        if (protection.RepeatsAnswers)
+            _sent = new Sent(mask.Offer.Hash, answer);
+    }
+
+    private IRoundAnswer Send(IRoundAnswer answer, SessionCall call)
+    {
+        if (answer is RoundProtocol.Upload upload)
+            answer = upload with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+        call.Reply(answer);
+        if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
+            call.Tell(new SessionNews.StorageDue());
+        return answer;
+    }
+
+    private Objection Conceal(SessionRequest.Decline decline, SessionCall call)
+    {
+        if (IsUnreviewed(_replay.History!, call))
+            call.Reply(new RoundProtocol.Reported(decline.Id, _mail.Explain(decline.Objection, call)));
+        return new Objection(decline.Objection.Reason, RoundWords.SealedReason);
+    }
+
+    private bool IsUnreviewed(JobHistory history, SessionCall call) =>
+        protection.ChooseReleaseRule(history, call).Reviewers.IsEmpty;
+
+    private void Decline(Question? question, Objection objection, SessionCall call)
+    {
+        if (question is null)
+            return;
+        if (question == _waiting)
+            _waiting = null;
+        var id = question.Message.Id;
+        var isUsual = objection.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
+        if (!isUsual && _logged.Add(objection.Number))
+            call.Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", call.Hospital, id, objection.Detail);
+        call.Effects.Send(question.Sender, objection.ToMessage(id, call.Hospital));
+    }
+
+    private void EndAttempt(RoundId id)
+    {
+        if (_waiting?.Message.Id == id)
+            _waiting = null;
+        if (_sent?.Answer.Id != id)
+            return;
+        _sent = null;
+        protection.EndAttempt();
+    }
+
+    private void ForgetVector()
+    {
+        UpdateBuffers.Return(_kept?.Vector ?? []);
+        _kept = null;
+    }
+
+    private static void DeleteFiles(SessionCall call) => call.UseDisk(() =>
+    {
+        call.Site.Store.Delete(call.JobName, JobFile.State);
+        call.Site.Store.Delete(call.JobName, JobFile.Keys);
+        return true;
+    });
+
+    /// <summary>A message of the hub, and who waits for its answer.</summary>
+    private sealed record Question(IRoundMessage Message, Peer Sender)
+    {
+        public Digest Epoch => Message switch
+        {
+            RoundProtocol.Offered offered => offered.Offer.Epoch,
+            ResultProtocol.ResultWanted wanted => wanted.Epoch,
+            ResultProtocol.ResultOffered offered => offered.Epoch,
+            _ => default,
+        };
+    }
+
+    /// <param name="Plan">As <see cref="SumShape.Plan"/>.</param>
+    private sealed record KeptVector(int Round, Digest Plan, byte[] Vector);
+
+    /// <summary>The first answer of the newest attempt. A repeated offer gets the same bytes.</summary>
+    private sealed record Sent(Digest Offer, IRoundAnswer Answer);
+}

@@ -1,0 +1,12 @@
+using Akka.Actor;
+
+namespace FedActors.Hospital.Sessions;
+
+/// <summary>Runs each <see cref="SessionTask"/> of a hospital. Parent: HospitalAgent. Children: none.</summary>
+public sealed class SessionWorker : ReceiveActor
+{
+    public SessionWorker() => Receive<SessionTask>(task => Sender.Tell(task.Run()));
+
+    public static Props Props() =>
+        Akka.Actor.Props.Create<SessionWorker>().WithDispatcher("fedactors.masking-dispatcher");
+}

@@ -1,0 +1,197 @@
+using System.Collections.Immutable;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Rounds;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.Messages.EpochProtocol;
+
+namespace FedActors.Hub.Jobs;
+
+/// <summary>
+/// The hub's half of the <see cref="EpochProtocol"/>. It only sorts and relays. An epoch needs the keys of all its
+/// members. So if one fails after its Hello, the others begin again without it.
+/// </summary>
+internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, ReactionBuilder effects)
+{
+    private const int MostTries = 4;
+
+    private readonly SortedDictionary<HospitalId, Hello> _hellos = [];
+    private readonly SortedDictionary<HospitalId, Keys> _keys = [];
+    private readonly SortedDictionary<HospitalId, Dropout> _outside = [];
+    private RollCall _roll = null!;
+    private Digest? _epoch;                                                     // once the members are sent
+    private long _ticket;
+    private int _tries;
+    private bool _hasNewHeads;
+
+    public DateTimeOffset OpenedAt { get; private set; }
+
+    /// <summary>Whether the epoch has begun, or cannot begin.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>Null unless the epoch has begun.</summary>
+    public EpochName? Epoch { get; private set; }
+
+    /// <summary>The hospitals that are no members, with the reasons.</summary>
+    public ImmutableArray<Dropout> Outside => [.. _outside.Values];
+
+    /// <summary>The question that begins an epoch for one hospital.</summary>
+    public static HelloWanted CreateQuestion(RoundId id, long ticket, RunningJob job, HospitalId hospital) => new(
+        id, ticket, job.Signed.Hash, job.Start.NominalPatients, job.Signed.Outline.HasNoise
+            ? [.. job.Witness.Of(hospital)]
+            : []);
+
+    public void Begin(IEnumerable<HospitalId> candidates, DateTimeOffset now)
+    {
+        OpenedAt = now;
+        AskForHellos(candidates, now);
+    }
+
+    public RoundStatus Describe(ImmutableArray<HospitalId> roster) =>
+        new(id, RoundPhase.Keys, OpenedAt, _roll.Deadline, roster, Ready: [], Outside);
+
+    /// <summary>Takes an answer of a hospital, or the message of a timer.</summary>
+    public void Receive(object input, DateTimeOffset now)
+    {
+        switch (input)
+        {
+            case HelloSent sent when _epoch is null && sent.Ticket == _ticket && _roll.Take(sent.Hospital):
+                Take(sent.Hello);
+                break;
+            case Keys keys when keys.Epoch == _epoch && _roll.Take(keys.Hospital):
+                Take(keys);
+                break;
+            // Without a question about keys, this is a late answer to an earlier question.
+            case RoundProtocol.Declined { Reason: DropReason.NeedsKeys } when _epoch is null:
+                return;
+            case RoundProtocol.Declined declined when declined.Id == id && _roll.Awaited.Contains(declined.Hospital):
+                _hasNewHeads |= Witness(declined.Ledger);
+                _roll.Drop(_roll.Describe(declined));
+                break;
+            case Signal.Undelivered { Message: HelloWanted or Members } lost when _roll.Awaited.Contains(lost.Hospital):
+                _roll.DropAbsent(lost.Hospital);
+                break;
+            case RollCall.Due:
+            case RollCall.Look when _roll.AwaitsOnlyGone:
+                _roll.DropSilent();
+                break;
+        }
+        Settle(now);
+    }
+
+    /// <summary>Stops the timers.</summary>
+    public void Cancel() => _roll.End();
+
+    private void AskForHellos(IEnumerable<HospitalId> candidates, DateTimeOffset now)
+    {
+        var asked = candidates.ToList();
+        _tries++;
+        _ticket = now.UtcTicks + _tries;
+        _epoch = null;
+        _hasNewHeads = false;
+        _hellos.Clear();
+        _keys.Clear();
+        _roll = new RollCall(id.Job, job.Terms.PhaseDeadline, hub.Hospitals, effects);
+        _roll.Begin(RoundPhase.Keys, asked, job.Terms.PhaseDeadline, now);
+        foreach (var hospital in asked)
+            effects.Tell(hospital, CreateQuestion(id, _ticket, job, hospital));
+        Settle(now);
+    }
+
+    private void Take(Hello hello)
+    {
+        if (hub.HospitalsUseMasks && (hello.Job != job.Signed.Hash || !hello.IsGenuine(hub.Identity.Roster)))
+            _roll.Drop(hello.Hospital, SumFaults.SecaggBadSignature, "It has not signed its key for this job.");
+        else
+            _hellos[hello.Hospital] = hello;
+    }
+
+    private void Take(Keys keys)
+    {
+        var others = _hellos.Keys.Where(member => member != keys.Hospital);
+        if (keys.Parcels.Select(parcel => parcel.To).SequenceEqual(others)
+            && keys.Parcels.All(parcel => parcel.From == keys.Hospital))
+            _keys[keys.Hospital] = keys;
+        else
+            _roll.Drop(keys.Hospital, SumFaults.SecaggMalformed, "It has not sent one parcel for each member.");
+    }
+
+    private bool Witness(SignedLedgerHead? head)
+    {
+        var news = job.Witness.NewsIn(head is null ? [] : [head], hub.Identity.Roster);
+        job.Witness = job.Witness.Remember(news);
+        return !news.IsEmpty;
+    }
+
+    private void Settle(DateTimeOffset now)
+    {
+        if (IsOver || _roll.Awaited.Count > 0)
+            return;
+        if (_epoch is null)
+            SendMembers(now);
+        else if (_keys.Count == _hellos.Count)
+            SendKeys();
+        else
+            TryAgain(now);
+    }
+
+    private void SendMembers(DateTimeOffset now)
+    {
+        foreach (var dropout in _roll.Dropped)
+            _outside[dropout.Hospital] = dropout;
+        ImmutableArray<Hello> hellos = [.. _hellos.Values];
+        if (hellos.IsEmpty)
+            End(epoch: null);
+        else if (!hub.HospitalsUseMasks)
+            End(Name(id: default, keyId: default));
+        else
+        {
+            _epoch = Hello.NameEpoch(hellos);
+            _roll.Begin(RoundPhase.Keys, _hellos.Keys, job.Terms.PhaseDeadline, now);
+            var members = new Members(id, hellos);
+            foreach (var member in _hellos.Keys)
+                effects.Tell(member, members);
+        }
+    }
+
+    private void SendKeys()
+    {
+        var parcels = _keys.Values.SelectMany(keys => keys.Parcels).ToLookup(parcel => parcel.To);
+        foreach (var member in _hellos.Keys)
+            effects.Tell(member, new AllKeys(id, _epoch!.Value, [.. parcels[member]]));
+        End(Name(_epoch!.Value, _keys.Values.First().KeyId));
+    }
+
+    // A hospital that has restarted gets another question. So do all, if one has shown that a ledger is behind.
+    private void TryAgain(DateTimeOffset now)
+    {
+        var failed = _roll.Dropped.Where(dropout => _hellos.ContainsKey(dropout.Hospital)).ToList();
+        var isLast = _tries >= MostTries;
+        foreach (var dropout in failed.Where(dropout => isLast || !MayTryAgain(dropout)))
+            _outside[dropout.Hospital] = dropout;
+        if (isLast)
+            End(epoch: null);
+        else
+            AskForHellos(_hellos.Keys.Except(_outside.Keys), now);
+    }
+
+    private bool MayTryAgain(Dropout dropout) => dropout.Reason == DropReason.NeedsKeys
+        || dropout.Number == SumFaults.SecaggOwnKeyAltered || _hasNewHeads
+        && dropout.Number == SumFaults.SecaggLedgerBehind;
+
+    private EpochName Name(Digest id, Digest keyId)
+    {
+        ImmutableArray<HospitalId> members = [.. _hellos.Keys];
+        return new EpochName(id, keyId, members, hub.Identity.Roster.HashKeys(members));
+    }
+
+    private void End(EpochName? epoch)
+    {
+        Epoch = epoch;
+        IsOver = true;
+        _roll.End();
+    }
+}

@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using FedActors.Hub.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hub.Rounds;
+
+/// <summary>Decides whether the hospitals that are left can make a sum, and says why they cannot.</summary>
+public static class Shortage
+{
+    private const int ReasonsTold = 5;
+    private const int HospitalsTold = 10;
+
+    /// <summary>Whether a sum of this cohort may hold only these hospitals.</summary>
+    public static bool AreEnough(IReadOnlyCollection<HospitalId> present, Quorum quorum, int cohort)
+    {
+        if (present.Count < quorum.CountNeeded(cohort))
+            return false;
+        return quorum.Cohort.Require.IsEmpty || present.ToHashSet().IsSupersetOf(quorum.Cohort.Require);
+    }
+
+    /// <summary>The end of an attempt that has only these hospitals left.</summary>
+    public static SupervisionProtocol.RoundFailed Explain(
+        RoundId id, IReadOnlyCollection<HospitalId> present, Quorum quorum, int cohort, ImmutableArray<Dropout> dropped)
+    {
+        var (number, reason) = FindLack(present, quorum, cohort);
+        var restarted = dropped.Where(drop => drop.Reason == DropReason.NeedsKeys).Select(drop => drop.Hospital)
+            .ToList();
+        if (restarted.Count > 0 && AreEnough([.. present, .. restarted], quorum, cohort))
+            (number, reason) = (SumFaults.SecaggSecretsLost, "Hospitals need new keys.");
+        return new SupervisionProtocol.RoundFailed(id, number, AddReasons(reason, dropped), dropped);
+    }
+
+    /// <summary>Groups the hospitals by reason, because one fault of a job may affect all of them. If there are many
+    /// reasons, the text names the first few.</summary>
+    public static string AddReasons(string reason, ImmutableArray<Dropout> dropped)
+    {
+        if (dropped.IsEmpty)
+            return reason;
+        var reasons = dropped.GroupBy(drop => $"{drop.Reason}: {drop.Detail}", drop => drop.Hospital).ToArray();
+        var told = reasons.Take(ReasonsTold).Select(group => $"{NameSome([.. group])} ({group.Key})");
+        var untold = reasons.Skip(ReasonsTold).Sum(group => group.Count());
+        var rest = untold > 0 ? $"; and {untold} more for other reasons" : "";
+        return $"{reason} Missing: {string.Join("; ", told)}{rest}";
+    }
+
+    private static (FaultNumber Number, string Reason) FindLack(
+        IReadOnlyCollection<HospitalId> present, Quorum quorum, int cohort)
+    {
+        var needed = quorum.CountNeeded(cohort);
+        if (present.Count < needed)
+            return (JobFaults.TooFewHospitals,
+                $"Too few hospitals took part: {present.Count}, where the round needs {needed}.");
+        if (quorum.Cohort.Require.Except(present).ToArray() is [_, ..] missing)
+            return (HubFaults.HospitalRequired,
+                $"The round needs {string.Join(", ", missing)}, which did not take part.");
+        return (HubFaults.DirectAttemptLost, "A direct attempt needs every invited hospital. The next one is guarded.");
+    }
+
+    private static string NameSome(HospitalId[] hospitals)
+    {
+        var names = string.Join(", ", hospitals.Take(HospitalsTold));
+        return hospitals.Length > HospitalsTold ? $"{names} and {hospitals.Length - HospitalsTold} more" : names;
+    }
+}

@@ -1,0 +1,106 @@
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>The hub's checks of a new study or job. The hub cannot read a job's settings. The researcher's program has
+/// checked them, and each hospital checks them again.</summary>
+internal static class JobAdmission
+{
+    /// <exception cref="FaultException">The study has faults.</exception>
+    public static void Admit(SignedStudy study, Roster roster, HubContext hub, DateTimeOffset now)
+    {
+        var plan = study.Plan;
+        if (!study.IsGenuine(roster))
+            throw DoubtSignature(study.Author);
+        RefuseEnded(plan, now);
+        if (StudyRules.FindFaults(study).ToList() is [_, ..] faults)
+            throw new FaultException(faults);
+        if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
+            throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{stranger}'.",
+                "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
+        if (hub.HospitalsUseMasks && plan.Hospitals.Length > Thresholds.MostHospitals)
+            throw new FaultException(StudyRules.OutOfRange("hospitals", $"Name at most {Thresholds.MostHospitals}."));
+        if (plan.People.FirstOrDefault(name => roster.FindPerson(name)?.Role != Role.Researcher) is { } person)
+            throw new FaultException(new Fault(JobFaults.SignerUnknown, $"There is no researcher '{person}'.",
+                "study.people", "'fedactors members list' shows the researchers."));
+    }
+
+    /// <summary>The event of a new job. It says who may read the job, and whether weights must follow.</summary>
+    /// <exception cref="FaultException">The job has faults, or its study's hospitals are too few.</exception>
+    public static SchedulerEvent.JobSubmitted Admit(
+        SchedulerProtocol.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
+    {
+        var signed = submit.Job;
+        if (!signed.IsGenuine(roster))
+            throw DoubtSignature(signed.Author);
+        if (state.FindStudy(signed.Study) is not { Plan: var study } || !study.People.Contains(signed.Author))
+            throw new FaultException(new Fault(JobFaults.NotInStudy, $"{signed.Author} has no such study.",
+                "--study", "'fedactors study list' shows your studies."));
+        RefuseEnded(study, now);
+        if (FindFaults(submit, study, roster, state).ToList() is [_, ..] faults)
+            throw new FaultException(faults.Select(fault => fault with { Where = $"{submit.Where}: {fault.Where}" }));
+
+        // To continue a job, or to start from it, reveals its model.
+        var terms = signed.Job.Terms;
+        var earlier = terms.EarlierJob is { } name ? state.Find(name) : null;
+        var key = roster.FindPerson(signed.Author)!.Key.Hash;
+        if ((state.Find(terms.FullName)?.CheckReader(key) ?? earlier?.CheckReader(key)) is { } closed)
+            throw new FaultException(closed);
+        var readers = MemberKey.ListPeople(study, roster).Select(person => person.Key);
+        return new SchedulerEvent.JobSubmitted(now, terms.FullName, signed)
+        {
+            Readers = [.. earlier is null ? readers : readers.Intersect(earlier.Readers)],
+        };
+    }
+
+    /// <summary>Why a job cannot start from this one; null if it can, now or once that job is done.</summary>
+    public static Fault? CheckEarlier(string name, ScheduledJob? earlier)
+    {
+        if (earlier is null)
+            return new Fault(JobFaults.NoModelToStartFrom, $"This hub has no job '{name}' to start from.",
+                "job.start-from", "'fedactors job list' shows the jobs. Both jobs need the same study.");
+        if (earlier.Stage is JobStage.Aborted or JobStage.Failed && earlier.Signed.Outline.HasNoise)
+            return new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' has ended before it was done.",
+                "job.start-from", $"Submit '{name}' again, so that it goes on to its end. Then submit this job.");
+        if (earlier.Stage.IsOver() && earlier.Signers.IsEmpty)
+            return new Fault(
+                JobFaults.NoModelToStartFrom, $"Job '{name}' has ended before it was done.", "job.start-from",
+                $"To start from its newest model, run 'fedactors job export {name}' first. Then submit this job.");
+        return null;
+    }
+
+    private static IEnumerable<Fault> FindFaults(
+        SchedulerProtocol.Submit submit, StudyPlan study, Roster roster, SchedulerState state)
+    {
+        var signed = submit.Job;
+        var terms = signed.Job.Terms;
+        signed.Job.CheckTerms();
+        var isSound = terms.Study == study.Name && signed.Job.Start == JobStart.None && signed.Outline.IsValid();
+        if (!isSound || signed.Job.Length > StudyRules.LongestStudy)
+            return [new Fault(
+                JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
+                "Submit it with 'fedactors job run'.")];
+        if (terms.Weights is { } start && (!submit.WithWeights || signed.Outline.ModelBytes == 0))
+            return [new Fault(
+                JobFaults.NoModelToStartFrom, $"The job names the weights {start}, but does not bring them.",
+                "job.model", "Name the model's folder or file instead of its SHA-256.")];
+        if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } misfit)
+            return [misfit];
+        return terms.Cohort.FindFaults([.. study.Hospitals.Where(roster.Contains)]);
+    }
+
+    private static FaultException DoubtSignature(string author) => new(new Fault(
+        JobFaults.SignerUnknown, $"The signature is not that of a researcher '{PeerText.Safe(author)}'.", "",
+        "Only a researcher who is a member now can sign. Use that person's identity."));
+
+    private static void RefuseEnded(StudyPlan study, DateTimeOffset now)
+    {
+        if (study.HasEnded(now))
+            throw new FaultException(new Fault(StudyFaults.StudyEnded, $"The study ended on {study.Ends:yyyy-MM-dd}.",
+                "study.ends", "Propose a study with a later end."));
+    }
+}

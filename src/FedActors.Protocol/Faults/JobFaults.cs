@@ -1,0 +1,159 @@
+
+namespace FedActors.Protocol.Faults;
+
+/// <summary>Faults that any job can have.</summary>
+public static class JobFaults
+{
+    /// <summary>The job names an analysis that this program or this node does not have.</summary>
+    /// <remedy>Check <c>job.analysis</c>. If a hospital declines the job, it needs the version of FedActors that has
+    /// the analysis. It still serves all other jobs.</remedy>
+    public static readonly FaultNumber UnknownAnalysis = new(1011, ExitCode.BadInput);
+
+    /// <summary>The job names a hospital that has no patients.</summary>
+    /// <remedy>Choose one of the hospitals in the message.</remedy>
+    public static readonly FaultNumber UnknownHospital = new(2009, ExitCode.BadInput);
+
+    /// <summary>The job uses a column that its own dictionary, or that of a hospital, does not declare.</summary>
+    /// <remedy>Correct the name, or agree with the hospitals on an entry.</remedy>
+    public static readonly FaultNumber ColumnNotDeclared = new(2071, ExitCode.BadInput);
+
+    /// <summary>The job and a hospital declare a column differently. Only labels may differ. Or the job gives a column
+    /// another type, unit or list of values than the model in <c>model.from</c> had.</summary>
+    /// <remedy>Use the same dictionary everywhere. To select patients, write <c>where</c> instead of a narrower
+    /// range.</remedy>
+    public static readonly FaultNumber DeclarationDiffers = new(2072, ExitCode.BadInput);
+
+    /// <summary>A hospital has no dataset of this name, or cannot take a snapshot of it. The hub does not learn the
+    /// cause.</summary>
+    /// <remedy>Check <c>job.dataset</c>. The hospital finds the cause in its log, or with <c>fedactors data
+    /// check</c>.</remedy>
+    public static readonly FaultNumber DatasetUnavailable = new(2073, ExitCode.BadInput);
+
+    /// <summary>The job ended for a reason that has no number of its own. The message gives the reason.</summary>
+    /// <remedy>Follow the message. Committed rounds are kept.</remedy>
+    public static readonly FaultNumber JobFailed = new(4003, ExitCode.Failed);
+
+    /// <summary>Training diverged. A weight or a loss became infinite or NaN at a hospital or in the next model, or the
+    /// next model has weights beyond 1,000,000,000. A hospital whose training diverges sends its last finite update.
+    /// The round's record counts these hospitals but cannot name them. The job ends if training diverges at all
+    /// hospitals or if the next model is over the limit. The last committed model is kept. A simulation does not commit
+    /// a model whose predictions are not numbers. The same number marks rounds in which a hospital's own program
+    /// failed.</summary>
+    /// <remedy>If a program failed, read the log of the hospitals' nodes. Correct the cause, and submit the job again.
+    /// Otherwise check the units of the features at every hospital. The log of a hospital names the problem if its
+    /// training diverges. If all inputs are scaled, lower <c>job.training.learning-rate</c> or
+    /// <c>job.training.local-steps</c>, or set <c>job.training.l2</c> above 0. If a simulation ended in round 40, run
+    /// the same command with <c>--rounds 39 --fresh</c> to get the results of the last good model.</remedy>
+    public static readonly FaultNumber NotFinite = new(4004, ExitCode.Failed);
+
+    /// <summary>The job named in <c>job.start-from</c> has no model, or its model has other inputs or layers. A
+    /// simulation also refuses another seed, <c>--folds</c> and <c>--repeat</c>, because it would then test the model
+    /// on patients that the earlier job trained on. Or the job names weights only by their SHA-256, and its author may
+    /// not read a job that has ended with them. Then name the model's folder or file.</summary>
+    /// <remedy>Submit the job when the earlier one trains or has ended. At a hub, the job waits until the earlier one
+    /// has ended. If that job fails or is aborted meanwhile, this one fails too. Submit it again to start from the
+    /// unfinished model. Use the same <c>job.model</c> and <c>job.target</c> in both jobs. In a simulation, put the
+    /// result folders of both runs in the same parent folder.</remedy>
+    public static readonly FaultNumber NoModelToStartFrom = new(4008, ExitCode.BadInput);
+
+    /// <summary>The job has secure sums without noise. A hospital has the policy <c>without-noise = same-hospitals</c>.
+    /// It takes part only with all hospitals of the study, because the difference between two sums could reveal an
+    /// update. One of them is away, or has not approved. The job waits. If that hospital has refused or withdrawn, the
+    /// job fails.</summary>
+    /// <remedy>Wait for the hospital that the message names. To go on without it, propose a changed study under another
+    /// name.</remedy>
+    public static readonly FaultNumber SameHospitalsOnly = new(4020, ExitCode.Refused);
+
+    /// <summary>A warning in a result. A hospital is missing from some sums. If it missed <c>prepare</c>, the scales
+    /// ignore its patients. If it missed <c>patients</c> or <c>evaluate</c>, the counts or the metrics do.</summary>
+    /// <remedy>Read <c>steps</c> in <c>result.json</c>. <c>rounds explain</c> says why the hospital was absent. Submit
+    /// the job again under another name.</remedy>
+    public static readonly FaultNumber HospitalsAbsent = new(4080, ExitCode.Done);
+
+    /// <summary>The job lacks something that a simulation finds in its table: the dataset, the dictionary, or the
+    /// columns of a pattern. Or the job has noise, and no hospital gives a public number of patients.</summary>
+    /// <remedy>Add the key that the message names.</remedy>
+    public static readonly FaultNumber JobNotForFederation = new(7028, ExitCode.BadInput);
+
+    /// <summary>The hub has no job with this name, or no jobs at all.</summary>
+    /// <remedy>Choose a job from the list in the message, or submit one.</remedy>
+    public static readonly FaultNumber UnknownJob = new(7093, ExitCode.BadInput);
+
+    /// <summary>The hub's management endpoint answers, but its job scheduler does not. The hub is starting, its machine
+    /// is overloaded, or its database fails. If the database fails, the message gives the reason. The exit code is 3.
+    /// The path <c>/readyz</c> also shows this number if the hub's port for hospitals is closed.</summary>
+    /// <remedy>Follow the message, or try again in a moment.</remedy>
+    public static readonly FaultNumber HubNotReady = new(7098, ExitCode.NotReady);
+
+    /// <summary>No study has this name, or you are not one of its people. At a hospital, the study has not arrived
+    /// yet.</summary>
+    /// <remedy>Run <c>fedactors study list</c>. A study reaches a hospital only while its node runs and reaches the
+    /// hub.</remedy>
+    public static readonly FaultNumber UnknownStudy = new(8101, ExitCode.BadInput);
+
+    /// <summary>The hub or a hospital knows another study with this name. Nobody can change a proposed study, because
+    /// officers may have read it.</summary>
+    /// <remedy>Propose the changed study under another name.</remedy>
+    public static readonly FaultNumber StudyNameTaken = new(8102, ExitCode.BadInput);
+
+    /// <summary>No current researcher in the members file has signed this study or job. The person is revoked or has a
+    /// new key, the node's members file is old, or somebody altered the request.</summary>
+    /// <remedy>After a new key, submit the job again when the officers have approved the key. If a hospital keeps
+    /// saying this about a current member, tell the federation's office.</remedy>
+    public static readonly FaultNumber SignerUnknown = new(8103, ExitCode.Refused);
+
+    /// <summary>The study does not name this person or this hospital, or it names one that is no member.</summary>
+    /// <remedy>Check <c>people</c> and <c>hospitals</c>. <c>fedactors members list</c> shows the members.</remedy>
+    public static readonly FaultNumber NotInStudy = new(8104, ExitCode.Refused);
+
+    /// <summary>The job reads another dataset or other columns than its study lists, or it has noise and the study has
+    /// no budget. No officer can approve such a job.</summary>
+    /// <remedy>Change the job, or propose a wider study under another name.</remedy>
+    public static readonly FaultNumber JobBeyondStudy = new(8105, ExitCode.Refused);
+
+    /// <summary>The study, or a job that it has not planned, waits for a hospital's data officer. An approved study
+    /// waits again if one of its people or hospitals has a new key. The job begins by itself after the
+    /// decision.</summary>
+    /// <remedy>Ask the officers that <c>fedactors study show</c> or <c>fedactors job show</c> names. They run
+    /// <c>fedactors study show NAME --config NODE.conf</c>.</remedy>
+    public static readonly FaultNumber ApprovalPending = new(8106, ExitCode.Refused);
+
+    /// <summary>The study's jobs with noise would together cost more than its <c>privacy</c> section allows. Planned
+    /// jobs keep their share, even before they run.</summary>
+    /// <remedy>Lower the job's epsilon or delta, or propose a new study.</remedy>
+    public static readonly FaultNumber StudyBudgetSpent = new(8109, ExitCode.Refused);
+
+    /// <summary>The hub offered a round that differs from what the researcher signed: another plan, or hospitals
+    /// outside the study. The hospital sent nothing.</summary>
+    /// <remedy>Check that hub and hospital run the same version of FedActors. If they do, tell the federation's office:
+    /// the hub may be tampered with.</remedy>
+    public static readonly FaultNumber OfferNotSigned = new(8116, ExitCode.Refused);
+
+    /// <summary>A person or a hospital of a study has a new key. An approval holds only for the keys that the officer
+    /// has seen. At a hospital, <c>study approve</c> did not name the new keys, or a key has changed again. At the hub,
+    /// a person's key is newer than the job, and not every officer who has approved the study has approved this
+    /// key.</summary>
+    /// <remedy>Officers: ask the owner whether the key is theirs, then run the command that <c>study show</c> prints.
+    /// Researchers: ask the officers that <c>study show</c> names. If a hospital has left the study, or the study has
+    /// ended, ask another person of the study for the result.</remedy>
+    public static readonly FaultNumber KeyNotApproved = new(8121, ExitCode.Refused);
+
+    /// <summary>A warning in an export. The model comes from a job that is not done, or started from such a
+    /// model.</summary>
+    /// <remedy>Export again when the job is done. Only then does the result have counts, intervals and
+    /// metrics.</remedy>
+    public static readonly FaultNumber JobNotDone = new(4085, ExitCode.NotReady);
+
+    /// <summary>A warning in a result. The model was trained by gradient steps, or by a program, without noise. A few
+    /// such steps can carry every row of the patients.</summary>
+    /// <remedy>Protect the model like the patients' records. To publish a model, train it with noise.</remedy>
+    public static readonly FaultNumber ModelHoldsRows = new(4104, ExitCode.Done);
+
+    /// <summary>In every attempt at a round, fewer hospitals or patients were left than the job requires. The message
+    /// names the hospitals that dropped out and the reasons. The hub also shows this number for a job that is waiting
+    /// for hospitals. Waiting does not count as an attempt.</summary>
+    /// <remedy>Fix the problem at the hospitals in the message. If the job has failed, submit the same job file again.
+    /// Lower <c>job.cohort.minimum</c> or raise <c>job.cohort.deadline</c> only if all hospitals in the job
+    /// agree.</remedy>
+    public static readonly FaultNumber TooFewHospitals = new(4001, ExitCode.Failed);
+}

@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Protocol.Messages;
+
+/// <summary>All that the hub knows of a committed round. Nothing here follows from the sum's value.</summary>
+/// <param name="Included">The hospitals in the sum, sorted.</param>
+/// <param name="Dropped">The rest of the round's cohort, with the reasons.</param>
+public sealed record CommittedSum(RoundId Id, ImmutableArray<HospitalId> Included, ImmutableArray<Dropout> Dropped)
+{
+    /// <inheritdoc cref="RoundProtocol.Upload.Iteration"/>
+    public int Iteration { get; init; }
+
+    /// <inheritdoc cref="Offer.IsGuarded"/>
+    public bool IsGuarded { get; init; }
+
+    /// <summary>The bytes of the words that the hospitals have uploaded.</summary>
+    public long BytesUp { get; init; }
+
+    /// <summary>The bytes of the sum, once for each hospital of the cohort.</summary>
+    public long BytesDown { get; init; }
+
+    /// <summary>From the offer to the commit.</summary>
+    public TimeSpan Duration { get; init; }
+}

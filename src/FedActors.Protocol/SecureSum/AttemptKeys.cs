@@ -1,0 +1,97 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>One hospital's keys for one attempt. They mask one vector, and are wiped then. Not thread-safe.</summary>
+public sealed class AttemptKeys : IDisposable
+{
+    private readonly Dictionary<HospitalId, SecretKey> _seeds = [];
+    private readonly Dictionary<HospitalId, SecretKey> _boxKeys = [];
+    private readonly SecretKey _nonceKey;
+
+    internal AttemptKeys(
+        HospitalId self, Offer offer, Seal seal, IEnumerable<KeyValuePair<HospitalId, SecretKey>> links,
+        SecretKey nonceKey)
+    {
+        Self = self;
+        Offer = offer;
+        Seal = seal;
+        _nonceKey = SecretKey.Copy(nonceKey.Span);
+        foreach (var (other, link) in links)
+        {
+            _seeds[other] = link.Derive(new CanonicalWriter("FA/seed/v1").Digest(seal.View));
+            if (offer.IsGuarded)
+                _boxKeys[other] = link.Derive(new CanonicalWriter("FA/box/v1").Digest(seal.View));
+        }
+    }
+
+    internal HospitalId Self { get; }
+
+    internal Offer Offer { get; }
+
+    internal Seal Seal { get; }
+
+    /// <summary>The only answer of a direct attempt.</summary>
+    /// <param name="vector">x. It is masked in place, and the upload keeps it.</param>
+    /// <param name="note">As <see cref="Contribution.Note"/>.</param>
+    /// <exception cref="InvalidOperationException">The attempt is guarded.</exception>
+    public RoundProtocol.Upload MaskDirectly(byte[] vector, SignedLedgerHead? note)
+    {
+        // The hub could recover the pair masks, and the vector would have no other.
+        if (Offer.IsGuarded)
+            throw new InvalidOperationException("A guarded attempt needs an own mask.");
+        return Mask(vector, note, Offer.Invited, ownSeed: null);
+    }
+
+    /// <summary>Erases the secrets.</summary>
+    public void Dispose()
+    {
+        _nonceKey.Dispose();
+        foreach (var key in _seeds.Values.Concat(_boxKeys.Values))
+            key.Dispose();
+    }
+
+    /// <summary>A name without any secret.</summary>
+    public override string ToString() => "keys of an attempt";
+
+    internal SecretKey GetSeed(HospitalId other) => _seeds[other];
+
+    /// <summary>The key of the envelope that one of the two hospitals deals to the other.</summary>
+    internal SecretKey DeriveEnvelopeKey(HospitalId other, HospitalId dealer) =>
+        _boxKeys[other].Derive(new CanonicalWriter("FA/envelope-key/v1").Hospital(dealer));
+
+    /// <param name="together">S, sorted.</param>
+    internal RoundProtocol.Upload Mask(
+        byte[] vector, SignedLedgerHead? note, ImmutableArray<HospitalId> together, SecretKey? ownSeed)
+    {
+        var shape = Seal.Shape;
+        ArgumentOutOfRangeException.ThrowIfNotEqual(vector.Length, shape.Bytes);
+        LinearTag.Clamp(vector, shape.WordBits, Offer.Invited.Length);
+        var tag = Seal.ComputeTag(vector);
+        var contribution = new Contribution(Self, DeriveNonce(tag), note);
+        var name = Masks.Name(together);
+
+        using var masks = new Masks();
+        masks.Add(Seal.DerivePad(contribution));
+        foreach (var other in together.Where(other => other != Self))
+            masks.AddPair(_seeds[other], Self, other, name);
+        if (ownSeed is not null)
+            masks.Add(Masks.DeriveOwn(ownSeed, name));
+        Dispose();
+        var masked = SealedVector.Of(shape.WordBits, masks.Apply(tag, vector, shape.WordBits), vector);
+        return new RoundProtocol.Upload(Offer.Id, Seal.View, contribution, masked);
+    }
+
+    // A random nonce could repeat after a memory snapshot. This one differs whenever the vector differs.
+    private ByteString DeriveNonce(UInt128 tag)
+    {
+        Span<byte> bytes = stackalloc byte[SealedVector.TagSize];
+        BinaryPrimitives.WriteUInt128LittleEndian(bytes, tag);
+        using var nonce = _nonceKey.Derive(new CanonicalWriter("FA/nonce/v1").Digest(Seal.View).Bytes(bytes));
+        return new ByteString(nonce.Span[..Contribution.NonceSize]);
+    }
+}

@@ -1,0 +1,107 @@
+//  The links of an epoch
+//      Each pair of members has a hash chain. The link of a serial gives the pair's seed for one attempt, and is then
+//      wiped. So no mask covers two vectors, and no write to a disk is needed to ensure that.
+//  Secrets:  only in memory. A restarted hospital needs a new epoch.
+//  Proof:    BlindSums.md, "Single vectors"
+
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>What a hospital has agreed with the other members of an epoch. Not thread-safe.</summary>
+public sealed class Epoch : IDisposable
+{
+    /// <summary>An offer may skip this many serials. Each costs a hash for each member.</summary>
+    public const int MostSkipped = 1 << 16;
+
+    private readonly HospitalId _self;
+    private readonly Dictionary<HospitalId, SecretKey> _links;
+    private readonly SecretKey _nonceKey;
+    private readonly Digest _memberKeys;
+
+    internal Epoch(
+        Digest id, Digest keyId, ImmutableArray<Hello> hellos, Dictionary<HospitalId, SecretKey> links, Signer self)
+    {
+        Id = id;
+        KeyId = keyId;
+        Hellos = hellos;
+        Members = [.. hellos.Select(hello => hello.Hospital)];
+        _self = self.Hospital;
+        _links = links;
+        _nonceKey = SecretKey.Draw(self.Random);
+        _memberKeys = self.Roster.HashKeys(Members);
+    }
+
+    /// <summary>The hash of all hellos. Hospitals that saw different hellos get different names.</summary>
+    public Digest Id { get; }
+
+    /// <summary>The id of the job key that this epoch has added.</summary>
+    public Digest KeyId { get; }
+
+    /// <summary>Sorted by hospital.</summary>
+    public ImmutableArray<Hello> Hellos { get; }
+
+    /// <summary>Sorted.</summary>
+    public ImmutableArray<HospitalId> Members { get; }
+
+    /// <summary>The serial of the last attempt; 0 before the first.</summary>
+    public long LastSerial { get; private set; }
+
+    /// <summary>Whether no member is revoked or has a new key. Otherwise the epoch must be disposed.</summary>
+    public bool HasSameMembers(Roster roster) => roster.HashKeys(Members) == _memberKeys;
+
+    /// <summary>Whether a sum may have this key. A former member knows older keys. So they count only for the rounds
+    /// that a present member had reached when the epoch began.</summary>
+    public bool AllowsKey(Offer offer) =>
+        offer.KeyId == KeyId || Hellos.Any(hello => hello.LastRound >= offer.Id.Round);
+
+    /// <summary>Checks that this epoch has unused links for an offer.</summary>
+    /// <exception cref="FaultException">It has none.</exception>
+    public void Check(Offer offer)
+    {
+        if (offer.Epoch != Id || offer.KeyId != KeyId)
+            throw SumFaults.Refuse(SumFaults.SecaggSecretsLost, "The offer belongs to another epoch.");
+        if (offer.Serial <= LastSerial || offer.Serial - LastSerial > MostSkipped)
+            throw SumFaults.Refuse(SumFaults.SecaggStaleRound, "The offer's serial is used, or too far ahead.");
+        if (!HospitalSet.IsSortedSubset(offer.Invited, Members) || !HospitalSet.Holds(offer.Invited, _self))
+            throw SumFaults.Refuse(SumFaults.SecaggNotInvited, "The offer invites other hospitals than the epoch has.");
+    }
+
+    /// <summary>Derives the keys of an attempt, and wipes its links and all before them.</summary>
+    /// <param name="seal">For this hospital's own view of the offer.</param>
+    /// <inheritdoc cref="Check" path="/exception"/>
+    public AttemptKeys Use(Offer offer, Seal seal)
+    {
+        Check(offer);
+        while (LastSerial < offer.Serial - 1)
+            Advance();
+        var links = _links.Where(link => HospitalSet.Holds(offer.Invited, link.Key));
+        var keys = new AttemptKeys(_self, offer, seal, links, _nonceKey);
+        Advance();
+        return keys;
+    }
+
+    /// <summary>Erases the secrets.</summary>
+    public void Dispose()
+    {
+        _nonceKey.Dispose();
+        foreach (var link in _links.Values)
+            link.Dispose();
+    }
+
+    /// <summary>A name without any secret.</summary>
+    public override string ToString() => $"epoch {Id}";
+
+    private void Advance()
+    {
+        foreach (var member in Members.Where(member => member != _self))
+        {
+            using var used = _links[member];
+            _links[member] = used.Derive(new CanonicalWriter("FA/next/v1"));
+        }
+        LastSerial++;
+    }
+}

@@ -1,0 +1,200 @@
+//  A guarded attempt, at a hospital
+//      The hospital shares two secrets among the invited hospitals. The own seed removes its own mask if it survives.
+//      The escrow key removes its pair masks if it drops out. The others release shares of exactly one of the two.
+//  Source:   Bonawitz et al., CCS 2017. The escrow replaces their key agreement in each round.
+//  Proof:    BlindSums.md, "Guarded attempt"; Thresholds.md
+
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using System.Security.Cryptography;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using static FedActors.Protocol.Messages.RoundProtocol;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>
+/// Answers the hub's three questions after a <see cref="RoundProtocol.Deal"/>. A repeated question gets the same
+/// answer. Each method throws <see cref="FaultException"/> if it refuses its question. The attempt is over then:
+/// dispose it. Not thread-safe.
+/// </summary>
+public sealed class GuardedAttempt : IDisposable
+{
+    /// <summary>The bytes of two encrypted shares.</summary>
+    public const int EnvelopeSize = 2 * ShareSize + Cipher.Overhead;
+
+    private const int ShareSize = ShamirSecretSharing.Size;
+
+    private readonly AttemptKeys _keys;
+    private readonly SecretKey _ownSeed;
+    private readonly SignedLedgerHead? _note;
+
+    // For each dealer: the share of its own seed, and then the share of its escrow key.
+    private readonly Dictionary<HospitalId, SecretBuffer> _shares = [];
+    private byte[] _vector;
+    private Inbox? _inbox;
+    private Upload? _upload;
+    private ImmutableArray<HospitalId> _survivors = [];
+
+    /// <param name="keys">The attempt owns them.</param>
+    /// <inheritdoc cref="AttemptKeys.MaskDirectly" path="/param"/>
+    public GuardedAttempt(AttemptKeys keys, byte[] vector, SignedLedgerHead? note, IRandomSource random)
+    {
+        _keys = keys;
+        _vector = vector;
+        _note = note;
+        _ownSeed = SecretKey.Draw(random);
+        using var escrowKey = SecretKey.Draw(random);
+        var (envelopes, escrows) = Share(escrowKey, random);
+        Deal = new Deal(Id, new Dealer(keys.Self, _ownSeed.Identify(), escrowKey.Identify(), escrows), View, envelopes);
+    }
+
+    /// <summary>The answer to the offer.</summary>
+    public Deal Deal { get; }
+
+    /// <summary>The job, round and attempt.</summary>
+    public RoundId Id => _keys.Offer.Id;
+
+    private Digest View => _keys.Seal.View;
+
+    private Thresholds Thresholds => _keys.Seal.Shape.Thresholds;
+
+    /// <summary>What a hospital signs about the sets of an attempt.</summary>
+    public static Digest DescribeSets(
+        Digest view, ImmutableArray<HospitalId> dealers, ImmutableArray<HospitalId> survivors) =>
+        new CanonicalWriter("FA/consistency/v1").Digest(view).Hospitals(dealers).Hospitals(survivors).Seal();
+
+    /// <summary>Opens the envelopes of all dealers, and masks the vector with these hospitals.</summary>
+    public Upload Answer(Inbox inbox)
+    {
+        if (_inbox is not null)
+            return AnswerAgain(inbox);
+        RequireEnough(inbox.Dealers, _keys.Offer.Invited);
+        var others = inbox.Dealers.Remove(_keys.Self);
+        if (inbox.Envelopes.Length != others.Length)
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "The inbox has not one envelope from each dealer.");
+        foreach (var (dealer, envelope) in others.Zip(inbox.Envelopes))
+            _shares[dealer] = OpenEnvelope(dealer, envelope);
+
+        _inbox = inbox;
+        _upload = _keys.Mask(_vector, _note, inbox.Dealers, _ownSeed);
+        _vector = [];
+        _ownSeed.Dispose();
+        return _upload;
+    }
+
+    /// <summary>Signs the survivors. An attempt signs only one such set.</summary>
+    public Consistency Answer(Survivors survivors, SiteKey key)
+    {
+        if (_inbox is null)
+            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub names survivors before this upload.");
+        RequireEnough(survivors.Hospitals, _inbox.Dealers);
+        if (!_survivors.IsEmpty && !_survivors.SequenceEqual(survivors.Hospitals))
+            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of survivors.");
+        _survivors = survivors.Hospitals;
+        return new Consistency(Id, _keys.Self, key.Sign(DescribeSets(View, _inbox.Dealers, _survivors)));
+    }
+
+    /// <summary>Releases shares, if a quorum of the survivors has signed the same sets as this hospital.</summary>
+    public UnmaskResponse Answer(UnmaskRequest request, Roster roster)
+    {
+        if (_survivors.IsEmpty)
+            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub asks for shares before it names survivors.");
+        var dealers = _inbox!.Dealers;
+        var sets = DescribeSets(View, dealers, _survivors);
+        var signers = request.Signatures.Where(signed => HospitalSet.Holds(_survivors, signed.Hospital))
+            .DistinctBy(signed => signed.Hospital)
+            .Count(signed => roster.KeyOf(signed.Hospital)?.Verifies(sets, signed.Signature) == true);
+        if (signers < Thresholds.Quorum)
+            throw SumFaults.Refuse(SumFaults.SecaggNotEnoughSignatures,
+                $"{signers} survivors have signed the same sets, but {Thresholds.Quorum} must.");
+        return new UnmaskResponse(Id, _keys.Self, [.. dealers.Select(ChooseShare)]);
+    }
+
+    /// <summary>Erases the secrets.</summary>
+    public void Dispose()
+    {
+        _keys.Dispose();
+        _ownSeed.Dispose();
+        CryptographicOperations.ZeroMemory(_vector);
+        foreach (var shares in _shares.Values)
+            shares.Dispose();
+    }
+
+    /// <summary>A name without any secret.</summary>
+    public override string ToString() => $"guarded attempt {Id}";
+
+    /// <summary>Turns a pair's seed into its escrow, or an escrow into its seed.</summary>
+    internal static SecretKey ToggleEscrow(ReadOnlySpan<byte> value, SecretKey escrowKey, HospitalId other)
+    {
+        using var pad = escrowKey.Derive(new CanonicalWriter("FA/escrow/v1").Hospital(other));
+        using var toggled = new SecretBuffer(SecretKey.Size);
+        TensorPrimitives.Xor(value, pad.Span, toggled.Span);
+        return SecretKey.Copy(toggled.Span);
+    }
+
+    private (ImmutableArray<ByteString> Envelopes, ImmutableArray<ByteString> Escrows) Share(
+        SecretKey escrowKey, IRandomSource random)
+    {
+        var holders = _keys.Offer.Invited;
+        using var ofSeed = new SecretBuffer(holders.Length * ShareSize);
+        using var ofEscrow = new SecretBuffer(holders.Length * ShareSize);
+        ShamirSecretSharing.Split(_ownSeed.Span, Thresholds.Quorum, random, ofSeed.Span);
+        ShamirSecretSharing.Split(escrowKey.Span, Thresholds.Quorum, random, ofEscrow.Span);
+        var envelopes = new ByteString[holders.Length];
+        var escrows = new ByteString[holders.Length];
+        foreach (var (index, holder) in holders.Index())
+        {
+            var both = new SecretBuffer(2 * ShareSize);
+            ofSeed.Span.Slice(index * ShareSize, ShareSize).CopyTo(both[..ShareSize]);
+            ofEscrow.Span.Slice(index * ShareSize, ShareSize).CopyTo(both[ShareSize..]);
+            if (holder == _keys.Self)
+            {
+                _shares[holder] = both;
+                continue;
+            }
+
+            using var key = _keys.DeriveEnvelopeKey(holder, dealer: _keys.Self);
+            using var escrow = ToggleEscrow(_keys.GetSeed(holder).Span, escrowKey, holder);
+            envelopes[index] = Cipher.Encrypt(key, both.Span, random);
+            escrows[index] = new ByteString(escrow.Span);
+            both.Dispose();
+        }
+        return ([.. envelopes], [.. escrows]);
+    }
+
+    // Two uploads of one vector with other hospitals would differ by single masks.
+    private Upload AnswerAgain(Inbox inbox)
+    {
+        if (!inbox.Dealers.SequenceEqual(_inbox!.Dealers) || !inbox.Envelopes.SequenceEqual(_inbox.Envelopes))
+            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two inboxes.");
+        return _upload!;
+    }
+
+    private void RequireEnough(ImmutableArray<HospitalId> part, ImmutableArray<HospitalId> whole)
+    {
+        if (!HospitalSet.IsSortedSubset(part, whole) || !HospitalSet.Holds(part, _keys.Self))
+            throw SumFaults.Refuse(
+                SumFaults.SecaggViewMismatch, "The hub's list of hospitals does not fit the attempt.");
+        if (part.Length < Thresholds.MinSurvivors)
+            throw SumFaults.Refuse(
+                SumFaults.SecaggTooFew, $"{part.Length} hospitals are left, but {Thresholds.MinSurvivors} are needed.");
+    }
+
+    private SecretBuffer OpenEnvelope(HospitalId dealer, ByteString envelope)
+    {
+        using var key = _keys.DeriveEnvelopeKey(dealer, dealer);
+        if (Cipher.Decrypt(key, envelope) is { Length: 2 * ShareSize } shares)
+            return shares;
+        throw SumFaults.Refuse(SumFaults.SecaggBadShare, $"The envelope of {dealer} cannot be opened.");
+    }
+
+    private ByteString ChooseShare(HospitalId dealer)
+    {
+        var both = _shares[dealer];
+        return new ByteString(HospitalSet.Holds(_survivors, dealer) ? both[..ShareSize] : both[ShareSize..]);
+    }
+}

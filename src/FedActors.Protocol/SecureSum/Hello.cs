@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>A hospital's new keys for one epoch, and what the others must know about it.</summary>
+/// <param name="Job">As <see cref="SignedJob.Hash"/>.</param>
+/// <param name="LastRound">The last round of the job that the hospital has answered or folded; 0 if there is none.
+/// </param>
+/// <param name="Reviews">Whether its officer sees a result before any researcher does.</param>
+/// <param name="Ledger">The head of its privacy ledger; null in a job without noise.</param>
+public sealed record Hello(
+    Digest Job, HospitalId Hospital, HybridPublicKey Key, int LastRound, bool Reviews, SignedLedgerHead? Ledger)
+{
+    /// <summary>The hospital's signature of all other fields.</summary>
+    public Signature Signature { get; init; }
+
+    /// <summary>The name of the epoch with these members.</summary>
+    public static Digest NameEpoch(ImmutableArray<Hello> hellos)
+    {
+        var writer = new CanonicalWriter("FA/epoch/v1").Int32(hellos.Length);
+        foreach (var hello in hellos)
+            writer.Digest(hello.Describe());
+        return writer.Seal();
+    }
+
+    /// <summary>Signs the hello with the hospital's key.</summary>
+    public Hello SignedBy(SiteKey key) => this with { Signature = key.Sign(Describe()) };
+
+    /// <summary>Whether the hospital of this name has signed the hello.</summary>
+    public bool IsGenuine(Roster roster) => roster.KeyOf(Hospital)?.Verifies(Describe(), Signature) == true;
+
+    private Digest Describe()
+    {
+        var writer = new CanonicalWriter("FA/hello/v1").Digest(Job).Hospital(Hospital);
+        Key.WriteTo(writer).Int32(LastRound).Flag(Reviews);
+        return SignedLedgerHead.Write(Ledger, writer).Seal();
+    }
+}
+
+/// <summary>What one member of an epoch sends to another. Each parcel has its own signature, so a hospital needs only
+/// the parcels that are meant for it.</summary>
+/// <param name="Ciphertext">The ML-KEM ciphertext.</param>
+/// <param name="Box">All job keys that the sender has, encrypted.</param>
+/// <param name="KeyId">From the first member: the id of the epoch's job key. Else default.</param>
+public sealed record KeyParcel(HospitalId From, HospitalId To, ByteString Ciphertext, ByteString Box, Digest KeyId)
+{
+    /// <summary>The sender's signature of all other fields, and of the epoch's name.</summary>
+    public Signature Signature { get; init; }
+
+    /// <summary>Signs the parcel for one epoch with the sender's key.</summary>
+    public KeyParcel SignedBy(SiteKey key, Digest epoch) => this with { Signature = key.Sign(Describe(epoch)) };
+
+    /// <summary>Whether the sender has signed the parcel for this epoch.</summary>
+    public bool IsGenuine(Roster roster, Digest epoch) =>
+        roster.KeyOf(From)?.Verifies(Describe(epoch), Signature) == true;
+
+    private Digest Describe(Digest epoch) => new CanonicalWriter("FA/parcel/v1")
+        .Digest(epoch).Hospital(From).Hospital(To).Bytes(Ciphertext).Bytes(Box).Digest(KeyId).Seal();
+}

@@ -1,0 +1,183 @@
+//  The beginning of an epoch
+//      Every pair of hospitals agrees on a link. Every hospital learns all job keys that any member has, and a new one.
+//  Cost:     for each other member one ECDH, one encapsulation, one decapsulation, one signature and two verifications.
+//  Proof:    BlindSums.md, "Epoch"
+
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>One hospital's part of the <see cref="EpochProtocol"/>. An object serves one <see cref="Hello"/>, and at
+/// most one list of members. Not thread-safe.</summary>
+public sealed class KeyExchange : IDisposable
+{
+    private readonly HybridKey _key;
+    private readonly Dictionary<HospitalId, Pair> _pairs = [];
+    private ImmutableArray<Hello> _hellos = [];
+    private SecretKey? _newKey;
+
+    /// <inheritdoc cref="SecureSum.Hello" path="/param"/>
+    public KeyExchange(Signer self, Digest job, int lastRound, bool reviews, SignedLedgerHead? ledger)
+    {
+        _key = HybridKey.Draw(self.Random);
+        Hello = new Hello(job, self.Hospital, _key.Public, lastRound, reviews, ledger).SignedBy(self.Key);
+    }
+
+    /// <summary>This hospital's signed public keys.</summary>
+    public Hello Hello { get; }
+
+    /// <summary>The answer to the members; null before <see cref="Answer"/>.</summary>
+    public EpochProtocol.Keys? Sent { get; private set; }
+
+    /// <summary>Checks the members, and packs a parcel for each. The same members get the same answer again.</summary>
+    /// <param name="allowed">The hospitals of the job's study, sorted.</param>
+    /// <exception cref="FaultException">The list is refused. Dispose this object then.</exception>
+    public EpochProtocol.Keys Answer(
+        EpochProtocol.Members members, ImmutableArray<HospitalId> allowed, JobKeys known, Signer self)
+    {
+        var epoch = Hello.NameEpoch(members.Hellos);
+        if (Sent?.Epoch == epoch)
+            return Sent;
+        if (Sent is not null)
+            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
+        Check(members.Hellos, allowed, self.Roster);
+        _hellos = members.Hellos;
+        if (_hellos[0].Hospital == self.Hospital)
+            _newKey = SecretKey.Draw(self.Random);
+        var keyId = _newKey?.Identify() ?? default;
+        using var keys = known.Export(_newKey);
+        ImmutableArray<KeyParcel> parcels = [.. Others.Select(other => Pack(other, epoch, keyId, keys, self))];
+        return Sent = new EpochProtocol.Keys(members.Id, self.Hospital, epoch, keyId, parcels);
+    }
+
+    /// <summary>Opens the parcels of all other members. Dispose this object afterwards.</summary>
+    /// <param name="known">Gets all keys from the parcels. Store them before the epoch's first upload.</param>
+    /// <exception cref="FaultException">A parcel is missing or wrong.</exception>
+    public Epoch Complete(ImmutableArray<KeyParcel> parcels, JobKeys known, Signer self)
+    {
+        var epoch = Sent!.Epoch;
+        if (!parcels.Select(parcel => parcel.From).SequenceEqual(Others.Select(other => other.Hospital)))
+            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The keys of a member are missing.");
+        foreach (var parcel in parcels)
+            Unpack(parcel, epoch, self);
+        var keyId = _newKey is null ? CheckNewKey(parcels[0], known) : Sent.KeyId;
+        foreach (var parcel in parcels)
+            known.Import(_pairs[parcel.From].Keys!.Span);
+        if (_newKey is not null)
+            known.Import(_newKey.Span);
+        var links = _pairs.ToDictionary(
+            pair => pair.Key, pair => pair.Value.DeriveLink(epoch, self.Hospital < pair.Key));
+        return new Epoch(epoch, keyId, _hellos, links, self);
+    }
+
+    /// <summary>Erases the secrets.</summary>
+    public void Dispose()
+    {
+        _key.Dispose();
+        _newKey?.Dispose();
+        foreach (var pair in _pairs.Values)
+            pair.Dispose();
+    }
+
+    /// <summary>A name without any secret.</summary>
+    public override string ToString() => "key exchange";
+
+    private IEnumerable<Hello> Others => _hellos.Where(hello => hello.Hospital != Hello.Hospital);
+
+    private void Check(ImmutableArray<Hello> hellos, ImmutableArray<HospitalId> allowed, Roster roster)
+    {
+        ImmutableArray<HospitalId> names = [.. hellos.Select(hello => hello.Hospital)];
+        if (names.Length > Thresholds.MostHospitals || !HospitalSet.IsSortedSubset(names, allowed))
+            throw SumFaults.Refuse(
+                SumFaults.SecaggNotInvited, "The members are not hospitals of the study, or one is named twice.");
+        if (!hellos.Contains(Hello))
+            throw SumFaults.Refuse(SumFaults.SecaggOwnKeyAltered, "The members lack this hospital's newest key.");
+        if (hellos.FirstOrDefault(hello => hello.Job != Hello.Job || !hello.IsGenuine(roster)) is { } forged)
+            throw SumFaults.Refuse(
+                SumFaults.SecaggBadSignature, $"{forged.Hospital} has not signed its key for this job.");
+    }
+
+    private KeyParcel Pack(Hello other, Digest epoch, Digest keyId, SecretBuffer keys, Signer self)
+    {
+        try
+        {
+            var encapsulated = other.Key.Encapsulate(self.Random);
+            var pair = new Pair(_key.Agree(other.Key.Curve), encapsulated.Secret);
+            _pairs.Add(other.Hospital, pair);
+            using var boxKey = pair.DeriveBoxKey(epoch, pair.Sent, self.Hospital, other.Hospital);
+            var box = Cipher.Encrypt(boxKey, keys.Span, self.Random);
+            return new KeyParcel(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId)
+                .SignedBy(self.Key, epoch);
+        }
+        catch (ArgumentException)
+        {
+            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The key of {other.Hospital} is not valid.");
+        }
+    }
+
+    private void Unpack(KeyParcel parcel, Digest epoch, Signer self)
+    {
+        if (parcel.To != self.Hospital || !parcel.IsGenuine(self.Roster, epoch))
+            throw SumFaults.Refuse(
+                SumFaults.SecaggBadSignature, $"{parcel.From} has not signed its keys for this epoch.");
+        if (parcel.Ciphertext.Length != MlKem.CiphertextSize)
+            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {parcel.From} has a wrong length.");
+        var pair = _pairs[parcel.From];
+        pair.Received = _key.Decapsulate(parcel.Ciphertext);
+        using var boxKey = pair.DeriveBoxKey(epoch, pair.Received, parcel.From, self.Hospital);
+        pair.Keys = Cipher.Decrypt(boxKey, parcel.Box)
+            ?? throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The job keys of {parcel.From} cannot be opened.");
+    }
+
+    // An older key would be known to former members.
+    private Digest CheckNewKey(KeyParcel first, JobKeys known)
+    {
+        var keys = _pairs[first.From].Keys!;
+        using var last = keys.Length < SecretKey.Size ? null : SecretKey.Copy(keys[^SecretKey.Size..]);
+        if (last?.Identify() != first.KeyId || known.Find(first.KeyId) is not null)
+            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"{first.From} has not sent the new key that it names.");
+        return first.KeyId;
+    }
+
+    /// <summary>The secrets that this hospital shares with one other member.</summary>
+    /// <param name="curve">From ECDH.</param>
+    /// <param name="sent">The ML-KEM secret that this hospital has drawn.</param>
+    internal sealed class Pair(SecretKey curve, SecretKey sent) : IDisposable
+    {
+        public SecretKey Sent => sent;
+
+        /// <summary>The ML-KEM secret that the other member has drawn.</summary>
+        public SecretKey? Received { get; set; }
+
+        /// <summary>The content of the other member's box.</summary>
+        public SecretBuffer? Keys { get; set; }
+
+        public SecretKey DeriveBoxKey(Digest epoch, SecretKey lattice, HospitalId from, HospitalId to)
+        {
+            using var root = SecretKey.Extract(epoch, WriteSecrets().Bytes(lattice.Span));
+            return root.Derive(new CanonicalWriter("FA/ring/v1").Hospital(from).Hospital(to));
+        }
+
+        /// <param name="isFirst">Whether this hospital's name comes before the other one's.</param>
+        public SecretKey DeriveLink(Digest epoch, bool isFirst)
+        {
+            var (first, second) = isFirst ? (sent, Received!) : (Received!, sent);
+            using var root = SecretKey.Extract(epoch, WriteSecrets().Bytes(first.Span).Bytes(second.Span));
+            return root.Derive(new CanonicalWriter("FA/chain/v1"));
+        }
+
+        public void Dispose()
+        {
+            curve.Dispose();
+            sent.Dispose();
+            Received?.Dispose();
+            Keys?.Dispose();
+        }
+
+        private CanonicalWriter WriteSecrets() => new CanonicalWriter("FA/secrets/v1").Bytes(curve.Span);
+    }
+}

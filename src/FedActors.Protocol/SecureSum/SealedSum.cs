@@ -1,0 +1,51 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>A vector that the hub cannot read: words mod 2^w, and a tag mod 2^128.</summary>
+/// <param name="WordBits">w: 32 or 64.</param>
+/// <param name="Tag">16 bytes, little-endian.</param>
+/// <param name="Words">Little-endian.</param>
+public sealed record SealedVector(int WordBits, ByteString Tag, Payload Words)
+{
+    /// <summary>The size of a tag, in bytes.</summary>
+    public const int TagSize = 16;
+
+    /// <summary>Whether a peer has sent a vector at all.</summary>
+    public bool IsWellFormed => WordBits is (32 or 64) && Tag.Length == TagSize
+        && Words.Length > 0 && Words.Length <= Array.MaxLength && Words.Length % (WordBits / 8) == 0;
+
+    /// <param name="words">The vector keeps this array.</param>
+    public static SealedVector Of(int wordBits, UInt128 tag, byte[] words)
+    {
+        var bytes = new byte[TagSize];
+        BinaryPrimitives.WriteUInt128LittleEndian(bytes, tag);
+        return new SealedVector(wordBits, ByteString.Own(bytes), Payload.Of(ByteString.Own(words)));
+    }
+
+    /// <summary>The tag as a number. Its bytes are little-endian.</summary>
+    public UInt128 ReadTag() => BinaryPrimitives.ReadUInt128LittleEndian(Tag.Span);
+}
+
+/// <summary>What selects one hospital's pad.</summary>
+/// <param name="Nonce">16 bytes. Another vector has another nonce.</param>
+/// <param name="Note">The head of its privacy ledger; null in a job without noise.</param>
+public sealed record Contribution(HospitalId Hospital, ByteString Nonce, SignedLedgerHead? Note)
+{
+    /// <summary>The size of a nonce, in bytes.</summary>
+    public const int NonceSize = 16;
+}
+
+/// <summary>The sum of one round, as the hub stores and sends it. Only the pads remain on it.</summary>
+/// <param name="Contributions">One for each hospital in the sum, sorted.</param>
+public sealed record SealedSum(Offer Offer, ImmutableArray<Contribution> Contributions, SealedVector Vector)
+{
+    /// <summary>U: the hospitals in the sum.</summary>
+    public ImmutableArray<HospitalId> ListHospitals() => [.. Contributions.Select(part => part.Hospital)];
+
+    /// <summary>The same sum, with its words in another form: in the message, or in a file.</summary>
+    public SealedSum With(Payload words) => this with { Vector = Vector with { Words = words } };
+}

@@ -1,0 +1,10 @@
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>A hospital as a party of the protocol.</summary>
+/// <param name="Key">Its signing key.</param>
+/// <param name="Roster">The members that it trusts now.</param>
+/// <param name="Random">The source of keys, seeds and shares.</param>
+public sealed record Signer(HospitalId Hospital, SiteKey Key, Roster Roster, IRandomSource Random);

@@ -1,0 +1,15 @@
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>What the protocol needs of a round. Each hospital derives it from its own state. It is never sent.
+/// </summary>
+/// <param name="WordBits">w: 32 or 64.</param>
+/// <param name="Words">d: the words in a vector.</param>
+/// <param name="Plan">The hash of the job, the state, the step, its code and its noise, and of all earlier sums.
+/// </param>
+public sealed record SumShape(int WordBits, int Words, Thresholds Thresholds, Digest Plan)
+{
+    /// <summary>The length of the words in bytes.</summary>
+    public int Bytes => checked(Words * (WordBits / 8));
+}

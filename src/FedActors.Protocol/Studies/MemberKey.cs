@@ -1,0 +1,23 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>The key of a person or a hospital. A study names its members, but an approval holds for their keys.
+/// </summary>
+/// <param name="Key">As <see cref="SitePublicKey.Hash"/>.</param>
+public sealed record MemberKey(string Name, Digest Key)
+{
+    /// <summary>The keys of a study's people and hospitals. A revoked member has no key.</summary>
+    public static ImmutableArray<MemberKey> List(StudyPlan study, Roster roster)
+    {
+        var hospitals = study.Hospitals.Where(roster.Contains)
+            .Select(hospital => new MemberKey($"{hospital}", roster.KeyOf(hospital)!.Hash));
+        return [.. ListPeople(study, roster), .. hospitals];
+    }
+
+    /// <summary>The keys of a study's people.</summary>
+    public static IEnumerable<MemberKey> ListPeople(StudyPlan study, Roster roster) =>
+        study.People.Distinct().Select(roster.FindPerson).OfType<Person>()
+            .Select(person => new MemberKey(person.Name, person.Key.Hash));
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>A job's outcome under a random key R. Hospitals get R from the job key, and researchers from a
+/// <see cref="ReaderBox"/>.</summary>
+/// <param name="WrappedKey">R, encrypted under a key that follows from the epoch's job key.</param>
+/// <param name="HasFailed">Whether a sum has ended the job. The reason is within the content.</param>
+public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload Content)
+{
+    /// <summary>Identifies these encrypted bytes.</summary>
+    public Digest Name() =>
+        new CanonicalWriter("FA/sealed-result/v1").Bytes(WrappedKey).Flag(HasFailed).Digest(Content.Name().File!.Value)
+            .Seal();
+
+    /// <param name="key">R.</param>
+    public static SealedResult Pack(
+        SecretKey jobKey, SecretKey key, ReadOnlySpan<byte> outcome, bool hasFailed, IRandomSource random)
+    {
+        using var wrapping = DeriveWrapping(jobKey);
+        var wrapped = Cipher.Encrypt(wrapping, key.Span, random);
+        return new SealedResult(wrapped, hasFailed, Payload.Of(ResultPart.Outcome.Encrypt(key, outcome, random)));
+    }
+
+    /// <summary>R; null if it was wrapped under another job key.</summary>
+    public SecretKey? Unwrap(SecretKey jobKey)
+    {
+        using var wrapping = DeriveWrapping(jobKey);
+        return Cipher.DecryptKey(wrapping, WrappedKey);
+    }
+
+    private static SecretKey DeriveWrapping(SecretKey jobKey) => jobKey.Derive(new CanonicalWriter("FA/result-key/v1"));
+}
+
+/// <summary>One kind of message under a key. Each kind derives its own key, so no part can pass for another.</summary>
+public sealed class ResultPart
+{
+    private readonly string _label;
+
+    private ResultPart(string label) => _label = label;
+
+    /// <summary>Under R: the result or the fault, and the records of the rounds.</summary>
+    public static ResultPart Outcome { get; } = new("FA/outcome/v1");
+
+    /// <summary>Under R: a hospital's <see cref="ResultAnswer"/>.</summary>
+    public static ResultPart Verdict { get; } = new("FA/verdict/v1");
+
+    /// <summary>Under R: the weights.</summary>
+    public static ResultPart Model { get; } = new("FA/model/v1");
+
+    /// <summary>Under the job key of a later job: the result that this job starts from.</summary>
+    public static ResultPart Start { get; } = new("FA/start/v1");
+
+    public ByteString Encrypt(SecretKey key, ReadOnlySpan<byte> message, IRandomSource random)
+    {
+        using var own = key.Derive(new CanonicalWriter(_label));
+        return Cipher.EncryptPadded(own, message, random);
+    }
+
+    /// <summary>Null if the bytes were changed, or have another key.</summary>
+    public byte[]? Decrypt(SecretKey key, ByteString encrypted)
+    {
+        using var own = key.Derive(new CanonicalWriter(_label));
+        return Cipher.DecryptPadded(own, encrypted);
+    }
+}
+
+/// <summary>A hospital's <see cref="ResultAnswer"/> under R. The hub learns only whether the hospital agrees.</summary>
+/// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
+public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agrees, ByteString Answer)
+{
+    /// <summary>The hub stores no longer answer.</summary>
+    public const int MostBytes = 1 << 13;
+
+    public Signature Signature { get; init; }
+
+    /// <param name="job">As <see cref="SignedJob.Hash"/>.</param>
+    public SealedVerdict SignedBy(SiteKey key, Digest job) => this with { Signature = key.Sign(Describe(job)) };
+
+    /// <inheritdoc cref="SignedBy" path="/param"/>
+    public bool IsGenuine(Roster roster, Digest job) =>
+        roster.KeyOf(Hospital)?.Verifies(Describe(job), Signature) == true;
+
+    /// <summary>The answer; null if R does not open it, or if it is not this hospital's. No signature is checked.
+    /// </summary>
+    public ResultAnswer? Open(SecretKey key)
+    {
+        var answer = ResultPart.Verdict.Decrypt(key, Answer) is { } bytes ? ResultAnswer.Parse(bytes) : null;
+        return answer?.Hospital == Hospital ? answer : null;
+    }
+
+    private Digest Describe(Digest job) => new CanonicalWriter("FA/sealed-verdict/v1")
+        .Digest(job).Hospital(Hospital).Digest(Result).Flag(Agrees).Bytes(Answer).Seal();
+}
+
+/// <summary>All that the hub keeps of a job's end.</summary>
+/// <param name="Hospitals">Those that are in at least one sum, sorted.</param>
+/// <param name="Verdicts">From those of them that have answered, sorted.</param>
+/// <param name="Boxes">R, from each hospital that agrees, for each researcher.</param>
+/// <param name="Model">The weights under R; empty if the job has none.</param>
+/// <param name="Members">The office's members file when the job ended. Later revocations do not change it.</param>
+public sealed record ReleasedResult(
+    SealedResult Result, ImmutableArray<HospitalId> Hospitals, ImmutableArray<SealedVerdict> Verdicts,
+    ImmutableArray<ReaderBox> Boxes, Payload Model, ImmutableArray<byte> Members)
+{
+    /// <summary>R, and the bytes of the outcome. Null if no box opens the result for this reader. Anybody can make
+    /// such a box, so the caller must check the verdicts.</summary>
+    /// <param name="name">As <see cref="ReaderBox.Reader"/>.</param>
+    public (SecretKey Key, byte[] Outcome)? Open(Digest name, HybridKey reader)
+    {
+        foreach (var key in Boxes.Where(box => box.Reader == name).Select(box => box.Open(reader)).OfType<SecretKey>())
+        {
+            if (ResultPart.Outcome.Decrypt(key, Result.Content.Bytes) is { } outcome)
+                return (key, outcome);
+            key.Dispose();
+        }
+        return null;
+    }
+
+    /// <summary>The hospitals that agree, or those that do not.</summary>
+    public ImmutableArray<HospitalId> List(bool agrees) =>
+        [.. Verdicts.Where(verdict => verdict.Agrees == agrees).Select(verdict => verdict.Hospital)];
+}

@@ -1,0 +1,55 @@
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>The checks of a study that need no analysis. The hub and each hospital make them.</summary>
+public static class StudyRules
+{
+    /// <summary>The most characters in all texts of a study together. One message carries them.</summary>
+    public const int LongestStudy = 1 << 20;
+
+    /// <summary>The most characters in the name of a column.</summary>
+    public const int LongestColumn = 200;
+
+    private const int LongestName = 40;
+    private const int MostColumns = 2000;
+    private const int MostPlanned = 100;
+
+    /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
+    public static bool IsName(string name) =>
+        HospitalId.IsPlain(name) && name.Length <= LongestName && !name.Contains('.');
+
+    public static IEnumerable<Fault> FindFaults(SignedStudy study)
+    {
+        var plan = study.Plan;
+        if (!IsName(plan.Name))
+            yield return OutOfRange("name", $"Use 1 to {LongestName} letters, digits, '-' or '_'.");
+        foreach (var (key, text) in ((string, string)[])[("purpose", plan.Purpose), ("dataset", plan.Dataset)])
+        {
+            if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
+                yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
+        }
+        if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
+            yield return OutOfRange(
+                "people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
+        if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
+            yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
+        if (plan.Columns.Length is 0 or > MostColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
+            yield return OutOfRange(
+                "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
+        if (plan.Columns.Any(column => column.Length > LongestColumn))
+            yield return OutOfRange("columns", $"A name has at most {LongestColumn} characters.");
+        if (plan.Jobs.Length > MostPlanned)
+            yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
+        if (plan.Length > LongestStudy)
+            yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
+        if (plan.Jobs.CountBy(job => job.Terms.Name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
+            yield return new Fault(InputFaults.DuplicateName,
+                $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
+                "Give each job its own name.");
+    }
+
+    public static Fault OutOfRange(string key, string fix) =>
+        new(InputFaults.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
+}

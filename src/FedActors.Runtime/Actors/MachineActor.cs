@@ -1,0 +1,25 @@
+using Akka.Actor;
+using FedActors.Protocol.Machines;
+
+namespace FedActors.Runtime.Actors;
+
+/// <summary>Hosts a <see cref="StateMachine"/> that writes no event.</summary>
+public abstract class MachineActor(StateMachine machine, TimeProvider clock, MachineHost host)
+    : UntypedActor, IWithTimers
+{
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void OnReceive(object message)
+    {
+        var (input, sender) = host.Translate(message);
+        var reaction = machine.Handle(input, sender, clock.GetUtcNow());
+        if (!reaction.Events.IsEmpty)
+            throw new InvalidOperationException("This actor has no journal.");
+        foreach (var effect in reaction.Effects)
+            host.CarryOut(effect, Timers);
+    }
+
+    protected override SupervisorStrategy SupervisorStrategy() => host.StopAndTell();
+
+    protected override void PostStop() => machine.Dispose();
+}

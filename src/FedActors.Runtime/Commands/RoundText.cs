@@ -1,0 +1,83 @@
+using System.Globalization;
+using FedActors.Runtime.Api;
+
+namespace FedActors.Runtime.Commands;
+
+/// <summary>Words committed rounds. The hub words what it knows. A researcher's program words them again, with what
+/// it has decrypted.</summary>
+public static class RoundText
+{
+    /// <summary>One line for <c>job watch</c>.</summary>
+    public static string WriteLine(CommittedRound round)
+    {
+        string[] parts =
+        [
+            $"Round {round.Round} is committed: {round.Included.Length} hospitals in",
+            $"{round.Dropped.Length} out",
+            Lead("step ", NameStep(round)),
+            DescribeFailures(round),
+            Lead("loss ", WriteLoss(round)),
+            round.Tested ?? "",
+            WriteDuration(round),
+        ];
+        return Join(parts);
+    }
+
+    /// <summary>The text of <c>rounds show</c>.</summary>
+    public static string WritePage(CommittedRound round)
+    {
+        var dropped = string.Join(", ", round.Dropped.Select(drop => $"{drop.Hospital} ({drop.Reason})"));
+        var loss = round.Loss is null ? $"unknown{Lead(", because ", DescribeFailures(round))}" : WriteLoss(round);
+        string[] lines =
+        [
+            $"Round {round.Round} of {round.Job}, attempt {round.Attempt}, {(round.Guarded ? "guarded" : "direct")}",
+            $"In:       {string.Join(", ", round.Included)}",
+            $"Out:      {(round.Dropped.IsEmpty ? "none" : dropped)}",
+            round.Step is null ? "" : $"Loss:     {loss}",
+            Lead("Tested:   ", round.Tested ?? ""),
+            Lead("Records:  ", $"{round.Records}"),
+            $"Up:       {round.BytesUp} bytes",
+            $"Down:     {round.BytesDown} bytes",
+            $"Took:     {WriteDuration(round)}",
+            Lead("Model:    ", round.WeightsSha256 ?? ""),
+        ];
+        return string.Join('\n', lines.Where(line => line.Length > 0));
+    }
+
+    /// <summary>The table of <c>rounds list</c>.</summary>
+    public static string WriteTable(RoundListing listing)
+    {
+        var committed = listing.Rounds.Select(round => (round.Round, round.Attempt, Cells: ListCells(round)));
+        var failed = listing.FailedAttempts.Select(attempt => (attempt.Round, attempt.Attempt,
+            Cells: (string[])["", $"{attempt.Dropped.Length}", "", $"failed, {attempt.Code}"]));
+        var rows = committed.Concat(failed).OrderBy(row => row.Round).ThenBy(row => row.Attempt);
+        return TextTable.Of(
+            ["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"],
+            rows.Select(row => (string[])[$"{row.Round}", $"{row.Attempt}", .. row.Cells]));
+    }
+
+    /// <summary>Empty if no training has failed, or if the caller cannot know.</summary>
+    public static string DescribeFailures(CommittedRound round) =>
+        round.Failed > 0 ? $"training failed at {round.Failed} of {round.Included.Length} hospitals" : "";
+
+    private static string[] ListCells(CommittedRound round) =>
+    [
+        $"{round.Included.Length}",
+        $"{round.Dropped.Length}",
+        WriteLoss(round),
+        Join(["committed", Lead("model ", round.WeightsSha256?[..12] ?? ""), DescribeFailures(round)]),
+    ];
+
+    private static string NameStep(CommittedRound round) =>
+        round.Iteration == 0 ? round.Step ?? "" : $"{round.Step ?? "train"} {round.Iteration}";
+
+    private static string WriteLoss(CommittedRound round) =>
+        round.Loss?.ToString("F4", CultureInfo.InvariantCulture) ?? "";
+
+    private static string WriteDuration(CommittedRound round) =>
+        string.Create(CultureInfo.InvariantCulture, $"{round.DurationMs / 1000:F1} s");
+
+    private static string Lead(string lead, string text) => text.Length == 0 ? "" : lead + text;
+
+    private static string Join(string[] parts) => string.Join(", ", parts.Where(part => part.Length > 0));
+}

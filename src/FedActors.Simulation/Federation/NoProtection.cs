@@ -1,0 +1,59 @@
+using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Simulation.Federation;
+
+/// <summary>Sends vectors as they are. The sums are the same integers as with masks and pads. Only a simulation of very
+/// many or very few hospitals uses this.</summary>
+internal sealed class NoProtection : ISumProtection
+{
+    private static readonly ByteString Nonce = new(new byte[Contribution.NonceSize]);
+    private static readonly SecretKey Key = SecretKey.Copy(new byte[SecretKey.Size]);
+
+    private bool _hasGreeted;
+
+    // A thousand hospitals cannot each keep copies of a model.
+    public bool RepeatsAnswers => false;
+
+    public void Exchange(IRoundMessage message, int lastRound, SessionCall call)
+    {
+        var wanted = (EpochProtocol.HelloWanted)message;
+        var hello = new Hello(call.Job.Hash, call.Hospital, new(default, default), lastRound, Reviews: false, null);
+        _hasGreeted = true;
+        call.Reply(new EpochProtocol.HelloSent(wanted.Id, wanted.Ticket, hello));
+    }
+
+    // The question that begins an epoch also completes the job.
+    public SecretKey RequireEpoch(Digest epoch, SessionCall call) => _hasGreeted
+        ? Key
+        : throw new ObjectionException(DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The run has restarted.");
+
+    public void Check(Offer offer, RoundTask round, LastRelease last, SessionCall call) { }
+
+    public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionCall call, out bool isWellFormed)
+    {
+        isWellFormed = true;
+        return sum.Vector.Words.Bytes.AsMemory();
+    }
+
+    public IRoundAnswer Mask(Offer offer, SumShape shape, byte[] vector, SessionCall call)
+    {
+        var contribution = new Contribution(call.Hospital, Nonce, Note: null);
+        return new RoundProtocol.Upload(offer.Id, shape.Plan, contribution, SealedVector.Of(shape.WordBits, 0, vector));
+    }
+
+    public IRoundAnswer Answer(IRoundMessage question, SessionCall call) =>
+        throw new InvalidOperationException("An attempt without masks has only one question.");
+
+    public void EndAttempt() { }
+
+    public ReleaseRule ChooseReleaseRule(JobHistory history, SessionCall call) => new([], []);
+
+    public void Dispose() { }
+}

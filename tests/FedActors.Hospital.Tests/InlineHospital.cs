@@ -1,0 +1,61 @@
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+
+namespace FedActors.Hospital.Tests;
+
+/// <summary>A hospital's machine, whose workers run on the test's thread. Its files survive a restart.</summary>
+internal sealed class InlineHospital(HospitalSite site) : IDisposable
+{
+    private HospitalMachine? _machine;
+    private JobTrainer? _trainer;
+
+    /// <summary>A change counts from the next start.</summary>
+    public HospitalSite Site { get; set; } = site with { Releases = new MemoryReleases() };
+
+    public MemoryReleases Releases => (MemoryReleases)Site.Releases!;
+
+    public List<Effect.Log> Log { get; } = [];
+
+    /// <summary>Everything that the hospital has sent to the hub.</summary>
+    public List<IWireMessage> Said { get; } = [];
+
+    public void Dispose() => Restart();
+
+    public void Restart()
+    {
+        _machine?.Dispose();
+        _machine = null;
+        _trainer = null;
+    }
+
+    /// <summary>Handles a message and all that follows from it. Returns the answers to the hub.</summary>
+    public List<IWireMessage> Receive(object message)
+    {
+        _machine ??= new HospitalMachine(Site);
+        var known = Said.Count;
+        var inputs = new Queue<(object Input, Peer Sender)>([(message, Peer.Parent)]);
+        while (inputs.TryDequeue(out var next))
+        {
+            var effects = _machine.Handle(next.Input, next.Sender, DateTimeOffset.UnixEpoch).Effects;
+            Log.AddRange(effects.OfType<Effect.Log>());
+            foreach (var send in effects.OfType<Effect.Send>())
+            {
+                if (send.To == Peer.Parent)
+                    Said.Add((IWireMessage)send.Message);
+                else
+                    inputs.Enqueue((Work(send.Message), send.To == Peer.Self ? send.ReplyTo : send.To));
+            }
+        }
+        return Said[known..];
+    }
+
+    private object Work(object task) => task switch
+    {
+        SessionTask session => session.Run(),
+        JobTrainer.Train train => (_trainer ??= new JobTrainer(Site, Log.Add)).RunAsync(train).AsTask().Result,
+        JobTrainer.Close => new Signal.ChildStopped(),
+        _ => task,
+    };
+}

@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Policy;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Tests;
+
+/// <summary>The hospitals of a <see cref="MadeUpStudy"/>, and what they derive from a job.</summary>
+internal static class MadeUpSite
+{
+    /// <summary>A policy that allows every job of these tests.</summary>
+    public static HospitalPolicy Lenient { get; } = new(
+        "ward", WithoutNoise.AnyHospitals,
+        [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
+        Lifetime: new PrivacyBudget(10, 1e-4), PerJob: new PrivacyBudget(8, 1e-4), new CompositionRule(null, 0),
+        NominalPatients: 40, MinimumCohort: 1, MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier,
+        MaximumSamplingRate: 1, MaximumRounds: 100, MinimumSurvivors: 1, AssumedColluders: 0);
+
+    /// <summary>A hospital that needs no approval, and that only trains.</summary>
+    /// <param name="hospital">Null for the study's first hospital.</param>
+    public static HospitalSite CreateSite(
+        this MadeUpStudy study, IHospitalData? data = null, HospitalId? hospital = null)
+    {
+        var id = hospital ?? study.Roster.Hospitals[0];
+        var security = new SiteSecurity(study.Keys[id], study.Roster, SecureRandomSource.Instance);
+        return new HospitalSite(id, data ?? new MadeUpData(id), security, Plans.OnlyTraining);
+    }
+
+    /// <summary>Puts a job into the study, and signs it.</summary>
+    public static Permit Allow(this MadeUpStudy study, SmallJob job, bool needsAll = false)
+    {
+        var run = job.Within(study.Permit.Study.Plan.Name).Open();
+        var signed = study.Permit.Job with { Job = run.Compiled, Outline = run.Outline, NeedsAll = needsAll };
+        return study.Permit with { Job = signed.SignedBy(study.Researcher) };
+    }
+
+    /// <summary>The trainer's task for a round with all hospitals of the study.</summary>
+    public static JobTrainer.Train CreateTask(this MadeUpStudy study, SmallJob job, int round = 1, int attempt = 1)
+    {
+        var cohort = study.Roster.Hospitals;
+        var permit = study.Allow(job);
+        var id = new RoundId(permit.Job.Job.Terms.FullName, round, attempt);
+        var offer = new Offer(id, Epoch: default, KeyId: default, Serial: 1, IsGuarded: false, cohort, cohort);
+        return new JobTrainer.Train(offer, Derive(job, cohort, round), permit, default);
+    }
+
+    /// <summary>A round of training that starts from zeros.</summary>
+    public static RoundTask Derive(SmallJob job, ImmutableArray<HospitalId> cohort, int round = 1)
+    {
+        var run = job.Open();
+        var training = (TrainingJob)run.Model!;
+        var start = run.Start(GlobalModel.Of(new double[training.Model.Layout.Length]));
+        return run.PlanRound(start, cohort) with { Step = new TrainingStep(training, round, start.Weights) };
+    }
+}

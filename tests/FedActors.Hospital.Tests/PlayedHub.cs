@@ -1,0 +1,169 @@
+using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.Messages.RoundProtocol;
+
+namespace FedActors.Hospital.Tests;
+
+/// <summary>A hub that the test plays, and its real hospitals. Its methods are honest. A test lies by changing what
+/// they return before it passes that on.</summary>
+internal sealed class PlayedHub : IDisposable
+{
+    private readonly Dictionary<HospitalId, InlineHospital> _hospitals;
+    private long _tickets;
+    private long _serial;
+    private int _attempt;
+
+    public PlayedHub(SmallJob job, int hospitals = 5, bool needsAll = false)
+    {
+        Study = new MadeUpStudy(MadeUpStudy.NameHospitals(hospitals));
+        Permit = Study.Allow(job, needsAll);
+        _hospitals = Ids.ToDictionary(id => id, id => new InlineHospital(CreateSite(id)));
+    }
+
+    public MadeUpStudy Study { get; }
+
+    public Permit Permit { get; }
+
+    public ImmutableArray<HospitalId> Ids => Study.Roster.Hospitals;
+
+    /// <summary>The committed sums. Hospitals get them when they ask.</summary>
+    public List<SealedSum> Sums { get; } = [];
+
+    /// <summary>The first member's answer in the newest epoch; null before the first.</summary>
+    public EpochProtocol.Keys? Epoch { get; private set; }
+
+    public RoundId Next => new(Permit.Job.Job.Terms.FullName, Sums.Count + 1, _attempt);
+
+    public InlineHospital this[int index] => _hospitals[Ids[index]];
+
+    public void Dispose()
+    {
+        foreach (var hospital in _hospitals.Values)
+            hospital.Dispose();
+        Study.Dispose();
+    }
+
+    /// <summary>Sends a message, and serves the sums that the hospital lacks. Returns its last answer.</summary>
+    public IWireMessage? Ask(HospitalId id, IRoundMessage message)
+    {
+        var answer = _hospitals[id].Receive(message).LastOrDefault();
+        return answer is SumsWanted wanted
+            ? Ask(id, new Sums(wanted.Id, wanted.Round, [.. Sums.Skip(wanted.Round - 1)]))
+            : answer;
+    }
+
+    /// <summary>As <see cref="Ask"/>, and the test fails for an answer of another kind.</summary>
+    public T Ask<T>(HospitalId id, IRoundMessage message)
+    {
+        var answer = Ask(id, message);
+        Assert.That(answer, Is.InstanceOf<T>(), $"{answer}");
+        return (T)answer!;
+    }
+
+    public EpochProtocol.HelloWanted WantHello() =>
+        new(Next, ++_tickets, Permit.Job.Hash, NominalPatients: 0, Ledgers: []);
+
+    public void BeginEpoch(params ImmutableArray<HospitalId> members)
+    {
+        var wanted = WantHello();
+        var list = new EpochProtocol.Members(
+            Next, [.. members.Select(id => Ask<EpochProtocol.HelloSent>(id, wanted).Hello)]);
+        var keys = members.Select(id => Ask<EpochProtocol.Keys>(id, list)).ToList();
+        var parcels = keys.SelectMany(sent => sent.Parcels).ToLookup(parcel => parcel.To);
+        foreach (var id in members)
+            Ask(id, new EpochProtocol.AllKeys(Next, keys[0].Epoch, [.. parcels[id]]));
+        Epoch = keys[0];
+        _serial = 0;
+    }
+
+    /// <summary>The next attempt at the next round.</summary>
+    /// <param name="invited">Empty for all hospitals.</param>
+    public Offered MakeOffer(bool isGuarded, params ImmutableArray<HospitalId> invited)
+    {
+        if (Epoch is null)
+            BeginEpoch(Ids);
+        _attempt++;
+        var offer = new Offer(
+            Next, Epoch!.Epoch, Epoch.KeyId, ++_serial, isGuarded, Ids, invited.IsEmpty ? Ids : invited);
+        return new Offered(offer, OfferStage.Confirmed) { Previous = Sums.LastOrDefault() };
+    }
+
+    /// <summary>Plays an attempt without dropouts. The sum is not committed.</summary>
+    public SealedSum Collect(Offered offered)
+    {
+        var offer = offered.Offer;
+        if (!offer.IsGuarded)
+            return Add(offer, [.. offer.Invited.Select(id => Ask<Upload>(id, offered))], masks: null);
+
+        var all = offer.Invited;
+        var deals = all.Select(id => Ask<Deal>(id, offered)).ToList();
+        var uploads = all.Select(id => Ask<Upload>(id, PackInbox(offer, deals, id))).ToList();
+        var request = new UnmaskRequest(
+            offer.Id, [.. all.Select(id => Ask<Consistency>(id, new Survivors(offer.Id, all)))]);
+        ImmutableArray<UnmaskResponse> responses = [.. all.Select(id => Ask<UnmaskResponse>(id, request))];
+        return Add(
+            offer, uploads, new Unmasking(all, [.. deals.Select(deal => deal.Dealer)], all, all.Length, responses));
+    }
+
+    /// <summary>Commits rounds with these hospitals; empty for all.</summary>
+    public void RunRounds(int rounds, params ImmutableArray<HospitalId> invited)
+    {
+        for (var round = 0; round < rounds; round++)
+            Sums.Add(Collect(MakeOffer(Permit.Job.ChooseQuorum(Ids).AllowsDropouts(Ids), invited)));
+    }
+
+    public static Inbox PackInbox(Offer offer, List<Deal> deals, HospitalId holder)
+    {
+        var position = offer.Invited.IndexOf(holder);
+        var envelopes = deals.Where(deal => deal.Hospital != holder).Select(deal => deal.Envelopes[position]);
+        return new Inbox(offer.Id, [.. deals.Select(deal => deal.Hospital)], [.. envelopes]);
+    }
+
+    /// <summary>The sum with the lowest bit of its first word changed.</summary>
+    public static SealedSum Spoil(SealedSum sum)
+    {
+        var words = sum.Vector.Words.TakeBytes();
+        words[0] ^= 1;
+        return sum.With(Payload.Of(ByteString.Own(words)));
+    }
+
+    /// <summary>What any hospital of the study can do, and so a hub that it helps.</summary>
+    public SecretKey StealKey(int index, Digest id)
+    {
+        var keys = new JobKeys();
+        keys.Import(this[index].Site.Store.Read(Next.Job, JobFile.Keys)![0]);
+        return keys.Find(id)!;
+    }
+
+    private static SealedSum Add(Offer offer, List<Upload> uploads, Unmasking? masks)
+    {
+        var sum = new VectorSum(uploads[0].Vector.WordBits, (int)uploads[0].Vector.Words.Length);
+        foreach (var upload in uploads)
+            sum.Add(upload.Vector);
+        if (masks is not null)
+            sum.Remove(masks);
+        return new SealedSum(offer, [.. uploads.Select(upload => upload.Contribution)], sum.ToVector());
+    }
+
+    private HospitalSite CreateSite(HospitalId id)
+    {
+        var site = Study.CreateSite(hospital: id) with { FixedPermit = Permit };
+        if (!Permit.Job.Outline.HasNoise)
+            return site;
+        var ledger = PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch);
+        return site with
+        {
+            Privacy = new SitePrivacy(
+                MadeUpSite.Lenient, ledger, null, SecureRandomSource.Instance, TimeProvider.System),
+        };
+    }
+}

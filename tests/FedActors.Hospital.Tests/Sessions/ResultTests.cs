@@ -1,0 +1,217 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+using static FedActors.Protocol.Messages.ResultProtocol;
+using static FedActors.Protocol.Messages.RoundProtocol;
+
+namespace FedActors.Hospital.Tests.Sessions;
+
+/// <summary>What a hospital signs, and when it lets a researcher read it.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ResultTests : IDisposable
+{
+    private const int Rounds = 3;
+
+    private readonly PlayedHub _hub = new(Plans.Small(Rounds));
+
+    private ImmutableArray<HospitalId> Ids => _hub.Ids;
+
+    public void Dispose() => _hub.Dispose();
+
+    [Test]
+    public void The_researcher_reads_a_result_that_each_hospital_has_recorded_and_signed()
+    {
+        _hub.RunRounds(Rounds);
+        var result = Propose();
+        var verdicts = Sign(result, Ids);
+
+        var released = _hub.Ask<Released>(Ids[0], WantRelease(result, verdicts));
+
+        using var key = released.Boxes.Single().Open(_hub.Study.Reader)!;
+        var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, result.Content.Bytes))!;
+        var claim = outcome.Claim(_hub.Permit.Study, _hub.Permit.Job);
+        Assert.That(verdicts.Select(verdict => verdict.Open(key)!.IsGenuine(claim, _hub.Study.Roster)), Is.All.True);
+        Assert.That($"{Digest.Of(ResultPart.Model.Decrypt(key, released.Model.Bytes))}",
+            Is.EqualTo(JobResult.Parse(outcome.Result).WeightsSha256));
+        Assert.That(_hub[4].Releases.Entries[^1].Note, Does.Contain($"{claim.Result}"));
+    }
+
+    [Test]
+    public void A_result_that_a_colluder_has_changed_is_disputed([Values] bool changesModel)
+    {
+        _hub.RunRounds(Rounds);
+        var jobKey = _hub.StealKey(4, _hub.Epoch!.KeyId);
+        var honest = Propose();
+        using var key = honest.Unwrap(jobKey)!;
+        var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, honest.Content.Bytes))!;
+        outcome = changesModel
+            ? outcome with { Model = Digest.Of([1]) }
+            : outcome with { Result = (JobResult.Parse(outcome.Result) with { MinimumCount = 77 }).ToBytes() };
+        var forged = SealedResult.Pack(jobKey, key, outcome.ToBytes(), hasFailed: false, SecureRandomSource.Instance);
+
+        var verdicts = Sign(forged, Ids[..4]);
+
+        Assert.That(verdicts.Select(verdict => verdict.Agrees), Is.All.False);
+        Assert.That(verdicts[0].Open(key)!.Detail, Does.Contain(changesModel ? "model" : "minimumCount"));
+        _hub.Ask<Declined>(Ids[0], WantRelease(forged, verdicts));
+    }
+
+    [Test]
+    public void A_hub_cannot_present_a_result_as_failed()
+    {
+        _hub.RunRounds(Rounds);
+
+        _hub.Ask<Declined>(
+            Ids[1], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, Propose() with { HasFailed = true }));
+    }
+
+    [Test]
+    public void A_hospital_that_has_restarted_and_missed_the_last_round_still_signs()
+    {
+        _hub.RunRounds(Rounds - 1);
+        _hub[4].Restart();
+        _hub.RunRounds(1, Ids[..4]);
+
+        _hub.BeginEpoch(Ids);
+
+        Assert.That(Sign(Propose(), Ids[4..]).Single().Agrees, Is.True);
+    }
+
+    // The difference of two models is a sum.
+    [Test]
+    public void Without_noise_a_hospital_that_has_signed_the_newest_model_goes_no_further()
+    {
+        _hub.RunRounds(1);
+        Sign(Propose(), Ids);
+
+        _hub[0].Restart();
+        _hub.BeginEpoch(Ids);
+
+        Assert.That(_hub.Ask<Declined>(Ids[0], _hub.MakeOffer(isGuarded: true)).Number,
+            Is.EqualTo(StudyFaults.JobRunsOnce));
+    }
+
+    [Test]
+    public void Without_noise_a_hospital_signs_one_result_and_no_minority_releases_a_model()
+    {
+        _hub.RunRounds(1);
+        var early = Propose(Ids[4]);
+        var alone = Sign(early, Ids[4..]);
+
+        _hub.RunRounds(Rounds - 1, Ids[..4]);
+
+        Assert.That(_hub.Ask<Declined>(Ids[4], WantRelease(early, alone)).Reason, Is.EqualTo(DropReason.Held));
+        Assert.That(_hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, Propose())).Number,
+            Is.EqualTo(StudyFaults.JobRunsOnce));
+    }
+
+    // The majorities of two later sums need not overlap.
+    [Test]
+    public void Without_noise_only_a_majority_of_the_first_sum_releases_a_model()
+    {
+        _hub.RunRounds(1, Ids[..4]);
+        _hub.RunRounds(Rounds - 1, Ids[1..]);
+        var result = Propose(Ids[4]);
+        var late = Sign(result, Ids[2..]);
+
+        Assert.That(_hub.Ask<Declined>(Ids[4], WantRelease(result, late)).Reason, Is.EqualTo(DropReason.Held));
+        _hub.Ask<Released>(Ids[4], WantRelease(result, [.. late, .. Sign(result, Ids[1..2])]));
+    }
+
+    [Test]
+    public void No_hospital_releases_progress_or_a_result_that_an_officer_holds()
+    {
+        var isAccepted = false;
+        _hub[4].Site = _hub[4].Site with { Review = _ => isAccepted };
+        _hub.RunRounds(Rounds);
+        var result = Propose();
+        var held = _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
+        var others = Sign(result, Ids[..4]);
+
+        Assert.That(held.Reason, Is.EqualTo(DropReason.Held));
+        Assert.That(_hub[0].Said, Has.None.InstanceOf<Reported>());
+        var forged = others[0] with { Hospital = Ids[4] };
+        Assert.That(_hub.Ask<Declined>(Ids[0], WantRelease(result, [.. others, forged])).Detail, Does.Contain("h5"));
+
+        isAccepted = true;
+        _hub.Ask<Released>(Ids[0], WantRelease(result, [.. others, .. Sign(result, Ids[4..])]));
+    }
+
+    [Test]
+    public void A_hospital_whose_hello_the_hub_has_hidden_counts_as_reviewing()
+    {
+        _hub.BeginEpoch(Ids[1..]);
+        _hub.RunRounds(Rounds, Ids[1..]);
+        _hub.BeginEpoch(Ids[..4]);
+        var result = Propose();
+
+        var verdicts = Sign(result, Ids[..4]);
+
+        Assert.That(_hub.Ask<Declined>(Ids[0], WantRelease(result, verdicts)).Detail, Does.Contain("h5"));
+        _hub.Ask<Released>(Ids[1], WantRelease(result, verdicts));
+    }
+
+    [Test]
+    public void The_first_hospital_reports_progress_that_only_the_researcher_reads()
+    {
+        _hub.RunRounds(2);
+
+        var letter = _hub[0].Said.OfType<Reported>().Single().Letter;
+
+        using var key = letter.Boxes.Single().Open(_hub.Study.Reader)!;
+        var text = letter.Read(key, _hub.Permit.Job.Hash, (_, _) => true);
+        Assert.That(JobNews.Parse(text)!.Rounds.Single().TotalWeight, Is.EqualTo(5 * MadeUpData.PatientsEach));
+        Assert.That(_hub[1].Said, Has.None.InstanceOf<Reported>());
+    }
+
+    [Test]
+    public void Without_room_in_its_record_a_hospital_signs_nothing()
+    {
+        _hub.RunRounds(Rounds);
+        _hub[1].Releases.IsFull = true;
+
+        var answer = _hub.Ask<Declined>(Ids[1], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, Propose()));
+
+        Assert.That(answer.Reason, Is.EqualTo(DropReason.StateNotKept));
+    }
+
+    [Test]
+    public void A_hub_that_asks_again_and_again_cannot_fill_the_release_record()
+    {
+        _hub.RunRounds(Rounds);
+
+        for (var time = 0; time < 20; time++)
+            Sign(Propose(), Ids[..1]);
+
+        Assert.That(_hub[0].Releases.Entries.Count(entry => entry.Kind == ReleaseKind.Signature), Is.EqualTo(1));
+    }
+
+    [Test]
+    public void A_closed_job_keeps_its_result_and_no_key()
+    {
+        _hub.RunRounds(Rounds);
+        var result = Propose();
+        var wanted = WantRelease(result, Sign(result, Ids));
+
+        _hub.Ask(Ids[0], new JobClosed(_hub.Next, IsFinal: true));
+
+        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, JobFile.Keys), Is.Null);
+        _hub.Ask<Released>(Ids[0], wanted);
+    }
+
+    private SealedResult Propose(HospitalId? by = null) =>
+        _hub.Ask<ResultProposed>(by ?? Ids[0], new ResultWanted(_hub.Next, _hub.Epoch!.Epoch)).Result;
+
+    private ImmutableArray<SealedVerdict> Sign(SealedResult result, ImmutableArray<HospitalId> signers) =>
+        [.. signers.Select(
+            id => _hub.Ask<ResultAnswered>(id, new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result)).Verdict)];
+
+    private ReleaseWanted WantRelease(SealedResult result, ImmutableArray<SealedVerdict> verdicts) =>
+        new(_hub.Next, result.Name(), verdicts, WithModel: true);
+}

@@ -1,0 +1,79 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using FedActors.Hub.Gateway;
+using FedActors.Node.Hosting;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
+using FedActors.Simulation.Rehearsals;
+using static FedActors.Runtime.Transport.SessionProtocol;
+using Envelope = FedActors.Runtime.Transport.SessionProtocol.Envelope;
+
+namespace FedActors.Node.Tests.Transport;
+
+/// <summary>A second port of a real hub, with the hub's key. It sees all that the hospitals exchange with the hub,
+/// after TLS, and can change the hub's offers.</summary>
+internal sealed class TappedHub : IAsyncDisposable
+{
+    private readonly MemberIdentity _identity;
+    private readonly int _port = FreePorts.Reserve();
+    private HospitalPort? _door;
+
+    private TappedHub(MemberIdentity identity) => _identity = identity;
+
+    /// <summary>The setting that sends a hospital to this port.</summary>
+    public string Setting => $"hub = [\"127.0.0.1:{_port}\"]";
+
+    /// <summary>Each request, in the order of arrival.</summary>
+    public ConcurrentQueue<SessionProtocol.IQuestion> Requests { get; } = new();
+
+    /// <summary>Each piece of a message, in both directions.</summary>
+    public ConcurrentQueue<Envelope> Pieces { get; } = new();
+
+    public Func<RoundProtocol.Offered, RoundProtocol.Offered> Change { get; set; } = same => same;
+
+    public static async Task<TappedHub> OpenAsync(Office office, NodeHost hub)
+    {
+        var tap = new TappedHub(office.Open(LocalFederation.Hub));
+        var gateway = await hub.System.ActorSelection("/user/hospitals").ResolveOne(TimeSpan.FromMinutes(1));
+        var relay = hub.System.ActorOf(Props.Create<Relay>(tap, gateway));
+        tap._door = await HospitalPort.OpenAsync(
+            "127.0.0.1", tap._port, tap._identity, relay, new HospitalFiles(office.Folder), TimeProvider.System,
+            hub.System.Log);
+        return tap;
+    }
+
+    public static IWireMessage? Read(Envelope piece) =>
+        piece.Parts == 1 ? WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray()) : null;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _door!.DisposeAsync();
+        _identity.Dispose();
+    }
+
+    private async Task<object> AskAsync(IActorRef gateway, SessionProtocol.IQuestion question)
+    {
+        Requests.Enqueue(question);
+        foreach (var piece in (question as Posted)?.Messages ?? [])
+            Pieces.Enqueue(piece);
+        var answer = await gateway.Ask<object>(question, TimeSpan.FromMinutes(1));
+        return answer is Mail mail ? mail with { Messages = [.. mail.Messages.Select(Pass)] } : answer;
+    }
+
+    private Envelope Pass(Envelope piece)
+    {
+        Pieces.Enqueue(piece);
+        if (Read(piece) is not RoundProtocol.Offered offered)
+            return piece;
+        var changed = piece with { Bytes = new(WireSerializer.Write(Change(offered))) };
+        return changed with { Signature = _identity.SiteKey.Sign(changed.Statement()) };
+    }
+
+    private sealed class Relay : ReceiveActor
+    {
+        public Relay(TappedHub tap, IActorRef gateway) =>
+            Receive<SessionProtocol.IQuestion>(question => { tap.AskAsync(gateway, question).PipeTo(Sender); });
+    }
+}
