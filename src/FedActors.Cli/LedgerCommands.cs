@@ -7,7 +7,6 @@ using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 

@@ -7,7 +7,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Cli.Tests;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Releases;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Identity;
 

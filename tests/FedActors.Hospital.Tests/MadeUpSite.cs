@@ -7,6 +7,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;

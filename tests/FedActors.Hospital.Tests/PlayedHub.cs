@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
@@ -140,7 +140,7 @@ internal sealed class PlayedHub : IDisposable
     public SecretKey StealKey(int index, Digest id)
     {
         var keys = new JobKeys();
-        keys.Import(this[index].Site.Store.Read(Next.Job, JobFile.Keys)![0]);
+        keys.Import(this[index].Site.Store.Read(Next.Job, KeptFile.Keys)![0]);
         return keys.Find(id)!;
     }
 

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Analyses.Scoring;
-using FedActors.Core.Steps;
+using FedActors.Core.Results;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;

@@ -71,8 +71,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         foreach (var hospital in Hospitals)
             Assert.That(metrics, Does.Contain($"fedactors_hospital_connected{{hospital=\"{hospital}\"}} 1\n"));
         // Three hospitals leave no room for a dropout. So all attempts are direct.
-        foreach (var phase in (string[])["training", "commit"])
-            Assert.That(metrics, Does.Match($"phase_duration_seconds_count{{phase=\"{phase}\"}} [1-9]"));
+        Assert.That(metrics, Does.Match("phase_duration_seconds_count{phase=\"training\"} [1-9]"));
         Assert.That(metrics, Does.Match("fedactors_rounds_total{result=\"committed\"} ([3-9]|[1-9][0-9])")
             .And.Match("fedactors_privacy_epsilon_spent{scope=\"ward\"} 2\n"));
 

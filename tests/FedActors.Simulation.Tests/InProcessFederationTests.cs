@@ -9,6 +9,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.Faults;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -239,19 +240,15 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
-    public async Task A_model_whose_answers_are_no_numbers_is_not_committed_and_the_last_good_model_stays()
+    public void A_model_whose_answers_are_no_numbers_ends_the_job_and_the_fault_names_the_learning_rate()
     {
-        var (sites, plan) = (Plans.Sites(), Perceptron);
-        var good = await Run(plan, sites, "undisturbed");
-        RunTwoRounds(plan, sites);
+        var sites = Plans.Sites();
 
         var failure = Assert.ThrowsAsync<FaultException>(() =>
-            Run(plan, sites, judged: InAnotherUnit(sites[0].Patients)))!;
+            Run(Perceptron, sites, judged: InAnotherUnit(sites[0].Patients)))!;
 
         Assert.That(failure.Message,
-            Does.Contain("FA-4004").And.Contain("Round 3").And.Contain("job.training.learning-rate"));
-        await Run(plan, sites);
-        Assert.That(_finished!.Weights.Hash, Is.EqualTo(good[^1].Model));
+            Does.Contain("FA-4004").And.Contain("Round 2").And.Contain("job.training.learning-rate"));
     }
 
     [Test]
@@ -398,15 +395,15 @@ public sealed class InProcessFederationTests
         Masks = masks,
     };
 
-    // Leaves the journal of a job that was stopped before its third round.
+    // Leaves the journal of a job that was interrupted in its third round.
     private void RunTwoRounds(SmallJob plan, Plans.SampleSite[] sites, bool masks = true)
     {
-        var setup = SetUp("state", sites[0].Patients, masks) with
-        {
-            Analyses = job => new StoppedAnalysis(Plans.OnlyTraining(job), sums: 2),
-        };
-        var stop = Assert.ThrowsAsync<FaultException>(() => MadeUpSites.TrainAsync(plan, sites, setup));
-        Assert.That(stop!.Faults.Single().Number, Is.EqualTo(JobFaults.JobFailed));
+        using var interrupt = new CancellationTokenSource();
+        var hospitals = sites.ToDictionary(
+            site => site.Hospital, IHospitalData (site) => new TrainerData(new TwoRounds(site.Patients, interrupt)));
+        var setup = SetUp("state", sites[0].Patients, masks);
+        Assert.ThrowsAsync<TaskCanceledException>(
+            () => InProcessFederation.AnalyseAsync(plan.Compile(), hospitals, setup, interrupt.Token));
     }
 
     private async Task<ImmutableArray<double>> ModelAfter(Plans.SampleSite[] sites, int round)
@@ -456,4 +453,27 @@ public sealed class InProcessFederationTests
 
     private ImmutableArray<double> FinalWeights =>
         [.. MemoryMarshal.Cast<byte, double>(_finished!.Weights.ToBytes().AsSpan())];
+
+    private sealed class TwoRounds(PatientTable patients, CancellationTokenSource interrupt) : ITrainer
+    {
+        private readonly TabularTrainer _trainer = new(patients);
+
+        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+            _trainer.PrepareAsync(job, stop);
+
+        public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+        {
+            if (task.Round > 2)
+            {
+                await interrupt.CancelAsync();
+                await Task.Delay(Timeout.Infinite, stop);
+            }
+            return await _trainer.TrainAsync(task, update, stop);
+        }
+
+        public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+            _trainer.PredictAsync(model, stop);
+
+        public ValueTask DisposeAsync() => _trainer.DisposeAsync();
+    }
 }

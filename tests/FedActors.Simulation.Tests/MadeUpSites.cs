@@ -7,7 +7,7 @@ namespace FedActors.Simulation.Tests;
 /// <summary>Trains at hospitals whose inputs are prepared already.</summary>
 internal static class MadeUpSites
 {
-    public static FederationSetup Setup { get; } = new() { Analyses = Plans.OnlyTraining };
+    public static FederationSetup Setup => new() { Analyses = Plans.OnlyTraining };
 
     public static Task<FinishedJob> TrainAsync(
         SmallJob job, IEnumerable<Plans.SampleSite> sites, FederationSetup setup) =>

@@ -25,12 +25,14 @@ public sealed class ProgramUpdateTests
         await federation.Study.ProposeAndWaitAsync();
 
         Install(federation, version: 2);
-        var refused = await RunAsync(federation, hub.Scheduler);
+        await RunAsync(federation, hub.Scheduler);
+        var refusal =
+            Fedactors.RunHere("job", "show", "update", "--identity", federation.Office.Researcher, "--json").Output;
         foreach (var hospital in SmallFederation.Hospitals)
             federation.WriteHospital(hospital, section: DescribeTrainer(approved: 2));
         var approved = await RunAsync(federation, hub.Scheduler);
 
-        Assert.That(refused.Reason, Does.Contain("FA-4056").And.Contain($"{ProgramHash.Compute("train.py", Script(2))}"));
+        Assert.That(refusal, Does.Contain("FA-4056").And.Contain($"{ProgramHash.Compute("train.py", Script(2))}"));
         Assert.That(approved.Stage, Is.EqualTo(JobStage.Done), approved.Reason);
     }
 

@@ -1,4 +1,5 @@
 using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Storage;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using FedActors.Analyses.Models;
 using FedActors.Core.Results;
-using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Scoring;
 

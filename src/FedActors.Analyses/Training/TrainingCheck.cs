@@ -10,8 +10,8 @@
 
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
-using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 

@@ -6,6 +6,7 @@ using FedActors.Client.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 

@@ -1,5 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Text;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,6 +1,5 @@
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

@@ -8,7 +8,7 @@
 
 using System.Globalization;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy;
 

@@ -13,7 +13,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,7 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,6 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

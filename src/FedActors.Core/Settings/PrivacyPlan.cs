@@ -2,8 +2,8 @@ using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Settings;
 

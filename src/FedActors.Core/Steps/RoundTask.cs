@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Steps;
 

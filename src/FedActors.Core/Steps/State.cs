@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
 

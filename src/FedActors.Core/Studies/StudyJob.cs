@@ -1,6 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Studies;
 

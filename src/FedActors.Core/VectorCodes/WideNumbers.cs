@@ -21,8 +21,7 @@ public static class WideNumbers
     internal const long DigitBase = 1L << 36;
 
     private const int Digits = 7;
-    private const double Base = DigitBase;
-    private const double Offset = Base / 2;
+    private const double Offset = DigitBase / 2;
 
     // An answer begins with two counts: all hospitals, and those whose numbers do not fit.
     private const int HospitalsAt = 0, OverflowsAt = 1, NumbersAt = 2;
@@ -54,7 +53,7 @@ public static class WideNumbers
             {
                 var digit = Math.Round(rest);
                 answer[at++] += digit + Offset;
-                rest = (rest - digit) * Base;
+                rest = (rest - digit) * DigitBase;
             }
         }
     }
@@ -69,7 +68,7 @@ public static class WideNumbers
         for (var i = 0; i < sums.Length; i++)
         {
             foreach (var digit in totals.Slice(NumbersAt + i * Digits, Digits))
-                sums[i] = sums[i] * Base + (digit - offsets);
+                sums[i] = sums[i] * DigitBase + (digit - offsets);
             sums[i] *= LastUnit;
         }
         return sums;

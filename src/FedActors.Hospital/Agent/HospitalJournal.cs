@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using FedActors.Hospital.Sessions;
 using FedActors.Runtime.Storage;
 using static FedActors.Runtime.Storage.RecordSchema;
 

@@ -5,6 +5,8 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Releases;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -238,15 +240,14 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // Every update passes here before it leaves the hospital. So the release record misses none.
     private Result Release(Train task, byte[]? update)
     {
-        var bytes = task.Round.Code.Bytes;
-        if (TryRecord(
-            releases => releases.Append(ReleaseEntry.DescribeVector(site.Hospital, task, bytes))) is { } fault)
+        var entry = ReleaseEntry.DescribeVector(site.Hospital, task.Permit, task.Offer, task.Round);
+        if (TryRecord(releases => releases.Append(entry)) is { } fault)
         {
             UpdateBuffers.Return(update ?? []);
             return new NotRecorded(task, fault);
         }
 
-        LargeGarbage.Collect(bytes);
+        LargeGarbage.Collect(task.Round.Code.Bytes);
         return new Trained(task, update);
     }
 

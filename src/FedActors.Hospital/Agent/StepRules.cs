@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Actors;
 

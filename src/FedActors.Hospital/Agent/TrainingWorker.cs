@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

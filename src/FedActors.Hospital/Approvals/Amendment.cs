@@ -1,5 +1,5 @@
 using FedActors.Core.Studies;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Approvals;
 

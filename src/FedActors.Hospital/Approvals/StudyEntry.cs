@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;

@@ -3,6 +3,7 @@ using Akka.Event;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Membership;

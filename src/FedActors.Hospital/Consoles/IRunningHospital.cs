@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Data;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Membership;

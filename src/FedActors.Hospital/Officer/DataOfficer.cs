@@ -11,6 +11,7 @@ using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 using IdentityFolder = FedActors.Runtime.Membership.IdentityFolder;
 
@@ -225,7 +226,7 @@ public sealed class DataOfficer
     {
         var folder = new JobFolder(Path.Combine(_node.Data, JobFolder.Name));
         var isApproved = study.FindVerdict(confirmed) == Verdict.Approved;
-        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<JobFile>() : [JobFile.Keys, JobFile.State];
+        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<KeptFile>() : [KeptFile.Keys, KeptFile.State];
         foreach (var job in study.Jobs.Where(job => !isApproved || job.Decision is { IsApproved: false }))
         {
             foreach (var file in files)

@@ -7,7 +7,6 @@ using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 
 namespace FedActors.Hospital.Policy;

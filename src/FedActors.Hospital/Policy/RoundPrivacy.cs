@@ -3,7 +3,6 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
 

@@ -22,7 +22,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
 
     /// <summary>The files that a backup holds. Keys would open recorded sums, and a state is useless without them.
     /// </summary>
-    public static ImmutableArray<JobFile> BackedUp { get; } = [JobFile.Model, JobFile.Result];
+    public static ImmutableArray<KeptFile> BackedUp { get; } = [KeptFile.Model, KeptFile.Result];
 
     public ImmutableArray<string> ListJobs() => Use(ImmutableArray<string> () =>
     {
@@ -32,7 +32,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return [.. names.Select(path => Path.GetFileNameWithoutExtension(path)).Distinct().Order()];
     });
 
-    public IReadOnlyList<byte[]>? Read(string job, JobFile file) => Use(() =>
+    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => Use(() =>
     {
         var path = NameFile(job, file);
         if (!File.Exists(path))
@@ -41,7 +41,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return ReadParts(reader);
     });
 
-    public void Write(string job, JobFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) => Use(() =>
+    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) => Use(() =>
     {
         var path = NameFile(job, file);
         PrivateFile.MakeFolder(folder);
@@ -57,7 +57,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return true;
     });
 
-    public void Delete(string job, JobFile file) => Use(() =>
+    public void Delete(string job, KeptFile file) => Use(() =>
     {
         if (!Directory.Exists(folder))
             return false;
@@ -66,7 +66,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return true;
     });
 
-    public string NameFile(string job, JobFile file) => Path.Combine(folder, $"{job}.{EnumText.Of(file)}");
+    public string NameFile(string job, KeptFile file) => Path.Combine(folder, $"{job}.{EnumText.Of(file)}");
 
     private static void WriteParts(Stream stream, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {

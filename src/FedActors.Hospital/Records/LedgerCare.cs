@@ -3,7 +3,6 @@ using FedActors.Core.Privacy;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Records;
 

@@ -2,7 +2,6 @@ using FedActors.Core.Privacy;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;

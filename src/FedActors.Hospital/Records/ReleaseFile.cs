@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

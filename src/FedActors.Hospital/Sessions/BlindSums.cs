@@ -3,7 +3,8 @@ using System.Security.Cryptography;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
+using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -210,7 +211,7 @@ public sealed class BlindSums : ISumProtection
     private JobKeys LoadKeys(SessionCall call)
     {
         var keys = new JobKeys();
-        if (call.Read(call.JobName, JobFile.Keys) is not [var secret, var automatic])
+        if (call.Read(call.JobName, KeptFile.Keys) is not [var secret, var automatic])
             return keys;
         keys.Import(secret);
         CryptographicOperations.ZeroMemory(secret);
@@ -224,7 +225,7 @@ public sealed class BlindSums : ISumProtection
         var secret = exported.Span.ToArray();
         try
         {
-            call.Write(call.JobName, JobFile.Keys, secret, OutcomeJson.Write(_automatic.ToArray()));
+            call.Write(call.JobName, KeptFile.Keys, secret, OutcomeJson.Write(_automatic.ToArray()));
         }
         finally
         {

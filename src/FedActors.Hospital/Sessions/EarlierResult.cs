@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -51,7 +50,7 @@ internal sealed class EarlierResult
             return Payload.Empty;
         var kept = KeptResult.Read(name, call)!;
         var header = OutcomeJson.Write(new KeptResult(kept.Job, kept.Outcome, kept.Answers));
-        var weights = call.Read(name, JobFile.Model) is [var bytes] ? bytes : [];
+        var weights = call.Read(name, KeptFile.Model) is [var bytes] ? bytes : [];
         // JSON has no zero byte.
         return Payload.Of(ResultPart.Start.Encrypt(jobKey, [.. header, 0, .. weights], call.Random));
     }
@@ -69,7 +68,7 @@ internal sealed class EarlierResult
             throw new ObjectionException(DropReason.Refused, SumFaults.SecaggStartUnknown,
                 $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
                 + "with enough signatures.");
-        call.Write(terms.EarlierJob!, JobFile.Model, weights);
+        call.Write(terms.EarlierJob!, KeptFile.Model, weights);
         new KeptResult(kept.Job, kept.Outcome, kept.Answers).Write(terms.EarlierJob!, call);
     }
 
@@ -80,7 +79,7 @@ internal sealed class EarlierResult
     /// <exception cref="ObjectionException">The hospital has lost the weights.</exception>
     public GlobalModel ReadWeights(SessionCall call)
     {
-        if (call.Read(_job, JobFile.Model) is [var bytes] && Digest.Of(bytes) is var hash
+        if (call.Read(_job, KeptFile.Model) is [var bytes] && Digest.Of(bytes) is var hash
             && $"{hash}" == _result.WeightsSha256)
             return GlobalModel.Unread(bytes, hash);
         throw new ObjectionException(

@@ -5,7 +5,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>What a hospital keeps of a job on its disk.</summary>
-public enum JobFile
+public enum KeptFile
 {
     /// <summary>The job keys of all epochs. Deleted when the job closes. No backup holds them.</summary>
     Keys = 1,
@@ -32,26 +32,26 @@ public interface IJobStore
 
     /// <summary>Null if the file is missing or damaged.</summary>
     /// <param name="job">The full name of an approved job, so it is a plain name.</param>
-    IReadOnlyList<byte[]>? Read(string job, JobFile file);
+    IReadOnlyList<byte[]>? Read(string job, KeptFile file);
 
     /// <summary>Replaces the file, all or nothing. Returns when it is durable.</summary>
-    void Write(string job, JobFile file, ImmutableArray<ReadOnlyMemory<byte>> parts);
+    void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts);
 
-    void Delete(string job, JobFile file);
+    void Delete(string job, KeptFile file);
 }
 
 /// <summary>Files in memory. They do not survive the process.</summary>
 public sealed class MemoryJobStore : IJobStore
 {
-    private readonly ConcurrentDictionary<(string Job, JobFile File), byte[][]> _files = new();
+    private readonly ConcurrentDictionary<(string Job, KeptFile File), byte[][]> _files = new();
 
     public ImmutableArray<string> ListJobs() => [.. _files.Keys.Select(key => key.Job).Distinct().Order()];
 
-    public IReadOnlyList<byte[]>? Read(string job, JobFile file) =>
+    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) =>
         _files.GetValueOrDefault((job, file))?.Select(part => part.ToArray()).ToList();
 
-    public void Write(string job, JobFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) =>
+    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) =>
         _files[(job, file)] = [.. parts.Select(part => part.ToArray())];
 
-    public void Delete(string job, JobFile file) => _files.TryRemove((job, file), out _);
+    public void Delete(string job, KeptFile file) => _files.TryRemove((job, file), out _);
 }

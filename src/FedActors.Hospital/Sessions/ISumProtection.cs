@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -123,7 +123,7 @@ internal sealed class JobReplay(ISumProtection protection)
         _heads.Clear();
         if (!IsStateDue)
             return;
-        call.Write(call.JobName, JobFile.State, History!.Write());
+        call.Write(call.JobName, KeptFile.State, History!.Write());
         Stored = History.Rounds.Count;
         _unstoredBytes = 0;
     }

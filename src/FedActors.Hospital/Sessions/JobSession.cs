@@ -1,6 +1,5 @@
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -271,8 +270,8 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
 
     private static void DeleteFiles(SessionCall call) => call.UseDisk(() =>
     {
-        call.Site.Store.Delete(call.JobName, JobFile.State);
-        call.Site.Store.Delete(call.JobName, JobFile.Keys);
+        call.Site.Store.Delete(call.JobName, KeptFile.State);
+        call.Site.Store.Delete(call.JobName, KeptFile.Keys);
         return true;
     });
 

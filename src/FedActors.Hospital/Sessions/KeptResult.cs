@@ -23,9 +23,9 @@ public sealed record KeptResult(Digest Job, byte[] Outcome, ImmutableArray<byte[
 
     /// <summary>Null if the hospital has no result of this job.</summary>
     internal static KeptResult? Read(string job, SessionCall call) =>
-        call.Read(job, JobFile.Result) is [var bytes] ? OutcomeJson.Read<KeptResult>(bytes) : null;
+        call.Read(job, KeptFile.Result) is [var bytes] ? OutcomeJson.Read<KeptResult>(bytes) : null;
 
-    internal void Write(string job, SessionCall call) => call.Write(job, JobFile.Result, OutcomeJson.Write(this));
+    internal void Write(string job, SessionCall call) => call.Write(job, KeptFile.Result, OutcomeJson.Write(this));
 
     public override string ToString() => "kept result";
 }

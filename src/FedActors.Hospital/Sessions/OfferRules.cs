@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

@@ -1,8 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -112,7 +113,7 @@ internal static class ResultSigner
         var answer = signed is null ? null : FindOwn(signed, call);
         answer ??= Sign(claim, ResultVerdict.Computed, detail: "", call);
         var hasModel = outcome.Model != default;
-        call.Write(call.JobName, JobFile.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
+        call.Write(call.JobName, KeptFile.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
         (result with { Answers = [answer.ToBytes()] }).Write(call.JobName, call);
         if (outcome.Result is { } bytes)
             call.Site.KeepResult(call.JobName, [.. bytes]);

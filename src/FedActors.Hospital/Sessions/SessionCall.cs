@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
@@ -61,10 +61,10 @@ public sealed record SessionCall(
     }
 
     /// <inheritdoc cref="IJobStore.Read"/>
-    public IReadOnlyList<byte[]>? Read(string job, JobFile file) => UseDisk(() => Site.Store.Read(job, file));
+    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => UseDisk(() => Site.Store.Read(job, file));
 
     /// <inheritdoc cref="IJobStore.Write"/>
-    public void Write(string job, JobFile file, params ImmutableArray<ReadOnlyMemory<byte>> parts) => UseDisk(() =>
+    public void Write(string job, KeptFile file, params ImmutableArray<ReadOnlyMemory<byte>> parts) => UseDisk(() =>
     {
         Site.Store.Write(job, file, parts);
         return true;

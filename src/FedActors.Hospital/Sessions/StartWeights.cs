@@ -1,6 +1,5 @@
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -89,7 +88,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
     }
 
     private JobHistory? Load(AnalysisRun run) =>
-        call.Read(call.JobName, JobFile.State) is { } parts ? JobHistory.Read(run, parts) : null;
+        call.Read(call.JobName, KeptFile.State) is { } parts ? JobHistory.Read(run, parts) : null;
 
     private void RequireKnown(AnalysisRun run)
     {

@@ -1,4 +1,5 @@
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 
 namespace FedActors.Hub.Adding;
 

@@ -1,5 +1,5 @@
 using FedActors.Hub.Adding;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Exchanges;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 using static FedActors.Hub.Adding.AggregationProtocol;

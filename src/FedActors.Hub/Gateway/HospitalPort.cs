@@ -11,6 +11,7 @@ using Akka.Event;
 using FedActors.Hub.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;

@@ -1,5 +1,5 @@
 using FedActors.Hub.Api;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 

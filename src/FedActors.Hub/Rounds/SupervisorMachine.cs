@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
+using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,6 +1,7 @@
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 

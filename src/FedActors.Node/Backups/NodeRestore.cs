@@ -1,8 +1,8 @@
 using System.Data.Common;
 using FedActors.Core.Privacy;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Releases;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;

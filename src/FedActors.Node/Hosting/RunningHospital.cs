@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Data;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;

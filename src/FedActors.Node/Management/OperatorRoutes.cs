@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using FedActors.Hub.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Builder;

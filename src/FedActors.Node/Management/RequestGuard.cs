@@ -2,7 +2,7 @@ using System.Net;
 using FedActors.Hub.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Http;

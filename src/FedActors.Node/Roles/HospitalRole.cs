@@ -12,6 +12,7 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;

@@ -11,7 +11,7 @@ using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;

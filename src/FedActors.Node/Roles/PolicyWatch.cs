@@ -1,7 +1,7 @@
 using Akka.Event;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Roles;

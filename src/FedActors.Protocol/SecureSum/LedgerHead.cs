@@ -1,6 +1,5 @@
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.SecureSum;
 

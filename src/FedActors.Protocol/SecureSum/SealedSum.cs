@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 
 namespace FedActors.Protocol.SecureSum;
 

@@ -1,5 +1,3 @@
-using FedActors.Protocol.Studies;
-
 namespace FedActors.Protocol.SecureSum;
 
 //  Thresholds
@@ -19,7 +17,7 @@ namespace FedActors.Protocol.SecureSum;
 public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinSurvivors)
 {
     /// <summary>The least number of hospitals. With fewer, a sum does not hide single updates.</summary>
-    public const int LeastHospitals = CohortRules.LeastHospitals;
+    public const int LeastHospitals = 3;
 
     /// <summary>The most hospitals of a job. Each pair of them has a mask in every round.</summary>
     public const int MostHospitals = 256;

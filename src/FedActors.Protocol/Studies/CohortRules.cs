@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Protocol.Studies;
@@ -8,9 +9,6 @@ namespace FedActors.Protocol.Studies;
 /// <summary>Which hospitals a round invites and needs, and how long the hub waits for them.</summary>
 public sealed record CohortRules
 {
-    /// <summary>The least number of hospitals in a secure sum.</summary>
-    internal const int LeastHospitals = 3;
-
     [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated.",
         Minimum = 1, Maximum = 100_000)]
     public int Minimum { get; init; } = 3;
@@ -66,7 +64,7 @@ public sealed record CohortRules
     }
 
     /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
-    public Fault? CheckMinimum() => Minimum >= LeastHospitals ? null : new Fault(
+    public Fault? CheckMinimum() => Minimum >= Thresholds.LeastHospitals ? null : new Fault(
         InputFaults.NotAllowedTogether,
         $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
             + "other's.",

@@ -1,6 +1,5 @@
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Studies;
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 

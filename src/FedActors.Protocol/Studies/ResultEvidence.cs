@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 

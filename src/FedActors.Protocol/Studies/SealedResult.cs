@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Protocol.Studies;

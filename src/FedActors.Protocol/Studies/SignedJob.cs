@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Studies;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Runtime.Transport;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Core.Steps;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 

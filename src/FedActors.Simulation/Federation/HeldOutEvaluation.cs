@@ -3,6 +3,7 @@ using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;

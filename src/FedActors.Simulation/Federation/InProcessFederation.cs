@@ -9,6 +9,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -16,7 +17,6 @@ using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;

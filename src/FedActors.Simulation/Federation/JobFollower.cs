@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;

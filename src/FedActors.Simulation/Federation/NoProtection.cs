@@ -1,5 +1,5 @@
 using FedActors.Core.Steps;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

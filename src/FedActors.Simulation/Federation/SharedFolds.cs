@@ -41,7 +41,7 @@ internal sealed class SharedFolds(string job, IJobStore store, Action<JobHistory
         _unstoredBytes += bytes;
         if (_unstoredBytes < IJobStore.BytesBetweenStates || !history.CanBeStored)
             return;
-        store.Write(job, JobFile.State, history.Write());
+        store.Write(job, KeptFile.State, history.Write());
         _unstoredBytes = 0;
     }
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

@@ -2,14 +2,13 @@ using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 

@@ -3,11 +3,12 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;

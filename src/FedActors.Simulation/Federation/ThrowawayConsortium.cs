@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Simulation.Federation;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Training;
 using FedActors.Client.Results;
-using FedActors.Core.Steps;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Runtime.Hocon;

@@ -5,6 +5,7 @@ using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;

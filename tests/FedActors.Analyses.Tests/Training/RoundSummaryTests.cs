@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

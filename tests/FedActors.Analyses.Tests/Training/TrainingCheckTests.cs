@@ -1,6 +1,6 @@
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
-using FedActors.Core.Steps;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

@@ -1,5 +1,5 @@
 using FedActors.Client.Sealed;
-using FedActors.Core.Steps;
+using FedActors.Core.Results;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;

@@ -1,6 +1,6 @@
 using CsCheck;
 using FedActors.Core.Privacy;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 using static FedActors.Core.Tests.Privacy.Ledgers;
 
 namespace FedActors.Core.Tests.Privacy;

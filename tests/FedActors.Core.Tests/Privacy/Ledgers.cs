@@ -1,6 +1,6 @@
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Tests.Privacy;
 

@@ -1,7 +1,7 @@
 using CsCheck;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Tests.Privacy;
 

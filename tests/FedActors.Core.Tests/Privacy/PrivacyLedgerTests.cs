@@ -2,7 +2,6 @@ using CsCheck;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using static FedActors.Core.Tests.Privacy.Ledgers;
 
 namespace FedActors.Core.Tests.Privacy;

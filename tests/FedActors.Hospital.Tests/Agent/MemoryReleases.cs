@@ -1,5 +1,5 @@
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -8,6 +8,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Numerics;
 

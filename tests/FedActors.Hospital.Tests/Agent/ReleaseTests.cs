@@ -1,4 +1,6 @@
 using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
+using FedActors.Hospital.Sessions;
 
 namespace FedActors.Hospital.Tests.Agent;
 
@@ -33,7 +35,7 @@ public sealed class ReleaseTests : IDisposable
     {
         var task = CreateTask(PrivatePlans.Of(features: 4));
 
-        var entry = ReleaseEntry.DescribeVector(_site.Hospital, task, bytes: 8);
+        var entry = ReleaseEntry.DescribeVector(_site.Hospital, task.Permit, task.Offer, task.Round);
 
         var exact = task.Round.Step.Noise!.Price(4).Cost.Epsilon;
         Assert.That(entry.Epsilon, Is.InRange(exact, exact * 1.001));

@@ -8,11 +8,11 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Tests.Policy;
 

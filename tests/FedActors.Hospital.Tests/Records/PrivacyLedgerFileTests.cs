@@ -4,7 +4,6 @@ using FedActors.Hospital.Records;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Tests.Records;

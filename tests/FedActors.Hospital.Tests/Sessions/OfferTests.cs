@@ -5,6 +5,7 @@ using FedActors.Core.Settings;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using static FedActors.Protocol.Messages.RoundProtocol;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Hospital.Agent;
+using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -201,7 +201,7 @@ public sealed class ResultTests : IDisposable
 
         _hub.Ask(Ids[0], new JobClosed(_hub.Next, IsFinal: true));
 
-        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, JobFile.Keys), Is.Null);
+        Assert.That(_hub[0].Site.Store.Read(_hub.Next.Job, KeptFile.Keys), Is.Null);
         _hub.Ask<Released>(Ids[0], wanted);
     }
 

@@ -3,7 +3,6 @@ using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Tests.Jobs;

@@ -121,7 +121,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [Test]
     public async Task A_round_without_a_hospital_names_it_its_phase_the_reason_and_what_to_do()
     {
-        var file = _federation.WriteJob("short", "cohort { deadline = 1s, attempts = 1 }");
+        var file = _federation.WriteJob(
+            "short", "cohort { deadline = 1s, attempts = 1 }, secure-aggregation.phase-deadline = 15s");
         var hub = await StartHub("patience = 300s");
         await Submit(hub, file);
         // paris approves the job, and then falls silent.

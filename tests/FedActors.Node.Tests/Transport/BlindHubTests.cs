@@ -5,8 +5,8 @@ using FedActors.Analyses;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
@@ -15,7 +15,7 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
-using JobFile = FedActors.Hospital.Sessions.JobFile;
+using KeptFile = FedActors.Hospital.Sessions.KeptFile;
 
 namespace FedActors.Node.Tests.Transport;
 
@@ -56,7 +56,7 @@ public sealed class BlindHubTests : IAsyncDisposable
         {
             if (offered.Previous is not null)
                 lock (keys)
-                    keys.Import(OpenFiles("berlin").Read(Job, JobFile.Keys)?[0] ?? []);
+                    keys.Import(OpenFiles("berlin").Read(Job, KeptFile.Keys)?[0] ?? []);
             return offered;
         };
         Assert.That((await RunAsync()).Stage, Is.EqualTo(JobStage.Done));
@@ -171,7 +171,7 @@ public sealed class BlindHubTests : IAsyncDisposable
             secrets[$"the state after {id}"] = history.State.Hash.ToBytes();
         }
 
-        var kept = OutcomeJson.Read<KeptResult>(OpenFiles("berlin").Read(Job, JobFile.Result)![0])!;
+        var kept = OutcomeJson.Read<KeptResult>(OpenFiles("berlin").Read(Job, KeptFile.Result)![0])!;
         secrets["the job key"] = keys.Export().Span.ToArray();
         secrets["the key of the result"] = kept.Key;
         secrets["the result"] = JobOutcome.Parse(kept.Outcome)!.Result!;

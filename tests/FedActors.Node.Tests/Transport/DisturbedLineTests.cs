@@ -77,7 +77,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         Assert.That(told[^1], Is.InstanceOf<JobProtocol.JobFinished>(), string.Join(Environment.NewLine, told));
         Assert.That(told.OfType<JobProtocol.RoundReported>().Select(round => round.Record.Id.Round),
             Is.EqualTo(Enumerable.Range(1, plan.Train.Training.Rounds)));
-        Assert.That(stores.Select(store => Digest.Of(store.Read("study.small", JobFile.Model)![0])),
+        Assert.That(stores.Select(store => Digest.Of(store.Read("study.small", KeptFile.Model)![0])),
             Is.All.EqualTo(await UndisturbedAsync(plan, sites)));
         TestContext.Progress.WriteLine(
             $"Lost questions, repeated questions, lost answers: {string.Join(", ", disturbed)}");

@@ -1,4 +1,5 @@
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Protocol.Tests.Identity;

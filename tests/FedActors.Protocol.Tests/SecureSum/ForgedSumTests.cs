@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.RoundProtocol;

@@ -254,12 +254,11 @@ internal sealed class FaultSimulator : IDisposable
         while (ListUnended().Any());
     }
 
-    // The hub refuses a job whose earlier job has ended without a result.
+    // The hub refuses a job whose earlier job has ended without a result. The operator submits it again later.
     private IEnumerable<string> ListUnended() =>
         from job in Scenario.Jobs.Select(job => job.Terms)
         where !Invariants.Ends.ContainsKey(job.FullName)
         where job.EarlierJob is null || Invariants.Submitted.Contains(job.FullName)
-            || Invariants.Ends.GetValueOrDefault(job.EarlierJob)?.Stage is null or JobStage.Done
         select job.FullName;
 
     private void RepeatFailedJobs()

@@ -5,7 +5,6 @@ using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -63,17 +62,17 @@ internal sealed class SimulatedStore(FaultSimulator world) : IJobStore
 
     public ImmutableArray<string> ListJobs() => _disk.ListJobs();
 
-    public IReadOnlyList<byte[]>? Read(string job, JobFile file) => _disk.Read(job, file);
+    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => _disk.Read(job, file);
 
-    public void Write(string job, JobFile file, ImmutableArray<ReadOnlyMemory<byte>> parts)
+    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
         if (world.Strikes(world.Faults.WriteFailure))
             throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable, "The disk is full.", "", ""));
-        if (file == JobFile.Keys)
+        if (file == KeptFile.Keys)
             world.Invariants.HubView.NoteKeys(parts[0].Span);
         Writes++;
         _disk.Write(job, file, parts);
     }
 
-    public void Delete(string job, JobFile file) => _disk.Delete(job, file);
+    public void Delete(string job, KeptFile file) => _disk.Delete(job, file);
 }

@@ -7,6 +7,7 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
@@ -227,7 +228,7 @@ internal sealed class Invariants(FaultSimulator world)
             Require(!hospital.IsForbidden, $"{hospital} releases an update although its policy is faulty.");
             Require(CountRecorded(hospital, id) > 0, $"{hospital} answers {id}, but its release record has no entry.");
             Require(
-                hospital.Store.Read(id.Job, JobFile.Keys) is not null, $"{hospital} answers {id} without key file.");
+                hospital.Store.Read(id.Job, KeptFile.Keys) is not null, $"{hospital} answers {id} without key file.");
             CheckApproval(hospital, id.Job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
         }
         switch (message)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -148,8 +149,14 @@ internal sealed record Scenario(
     public static CompiledJob WithDeadline(CompiledJob job, TimeSpan deadline) =>
         job with { Terms = job.Terms with { Cohort = job.Terms.Cohort with { Deadline = deadline } } };
 
-    public static IAnalysis Analyse(JobContext job) =>
-        job.Settings.Analysis == TrainKind.Key ? Plans.OnlyTraining(job) : new OlderThanMean().Create(job);
+    public static IAnalysis Analyse(JobContext job)
+    {
+        if (job.Settings.Analysis != TrainKind.Key)
+            return new OlderThanMean().Create(job);
+        // A later job can only start from a result that describes its model.
+        var description = new Publication(new Disclosure(0), (_, result) => result.WithModel(TrainKind.Bind(job)));
+        return new Sequence(Plans.OnlyTraining(job), description);
+    }
 
     private static SmallJob Plan(string name, int rounds) =>
         Plans.Small(rounds, deadline: Deadline, attempts: 3, name: name).Within(ChooseStudy(name));

@@ -86,7 +86,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 
     /// <summary>The weights that the first hospital has signed for the last job.</summary>
     protected Digest ReadModel() =>
-        Digest.Of(_stores[Cohort[0]].Read(_permit!.Job.Job.Terms.FullName, JobFile.Model)![0]);
+        Digest.Of(_stores[Cohort[0]].Read(_permit!.Job.Job.Terms.FullName, KeptFile.Model)![0]);
 
     protected void StopHospital(HospitalId hospital) => Agents[hospital].GracefulStop(TimeSpan.FromMinutes(1)).Wait();
 

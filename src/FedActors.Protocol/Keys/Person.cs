@@ -1,6 +1,6 @@
-using FedActors.Protocol.Keys;
+using FedActors.Protocol.Identity;
 
-namespace FedActors.Protocol.Identity;
+namespace FedActors.Protocol.Keys;
 
 /// <summary>
 /// A person whom the federation's office has admitted. The private keys stay on the person's machine.

@@ -8,8 +8,9 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Exchanges;
 
 /// <summary>One hospital's part of the <see cref="EpochProtocol"/>. An object serves one <see cref="Hello"/>, and at
 /// most one list of members. Not thread-safe.</summary>

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Releases;
 
 /// <summary>What an entry of the release record is about.</summary>
 public enum ReleaseKind
@@ -69,20 +70,19 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <summary>Why a snapshot was deleted, or what a signature says.</summary>
     public string? Note { get; init; }
 
-    /// <summary>The entry for the vector that answers a task.</summary>
-    public static ReleaseEntry DescribeVector(HospitalId hospital, JobTrainer.Train task, long bytes)
+    /// <summary>The entry for the vector that answers an offer.</summary>
+    public static ReleaseEntry DescribeVector(HospitalId hospital, Permit permit, Offer offer, RoundTask round)
     {
-        var offer = task.Offer;
-        var run = task.Round.Run;
-        var entry = Begin(ReleaseKind.Vector, task.Permit) with
+        var run = round.Run;
+        var entry = Begin(ReleaseKind.Vector, permit) with
         {
             Round = offer.Id.Round,
             Attempt = offer.Id.Attempt,
             Columns = run.Limits.Columns,
-            Step = task.Round.Step.Name,
+            Step = round.Step.Name,
             Noise = EnumText.Of(run.Job.Privacy.Mode),
-            Bytes = bytes,
-            State = $"{task.Round.State.Hash}",
+            Bytes = round.Code.Bytes,
+            State = $"{round.State.Hash}",
             Partners = [.. offer.Invited.Where(other => other != hospital).Select(other => $"{other}")],
         };
         if (!run.Job.HasNoise)

@@ -3,7 +3,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Core.Steps;
+namespace FedActors.Core.Results;
 
 /// <summary>A round, as each hospital records it when it folds the sum. Researchers get it encrypted. The hub has only
 /// a <see cref="CommittedSum"/>.</summary>

@@ -3,14 +3,15 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
-using FedActors.Hospital.Sessions;
+using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Sessions;
 
 /// <summary>A hospital's own patients, key and rules. They never leave the hospital.</summary>
 /// <param name="Hospital">The hospital's name.</param>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
 
-namespace FedActors.Protocol.Identity;
+namespace FedActors.Protocol.Keys;
 
 /// <summary>
 /// The members of a federation: the coordinator's key and one key for each hospital. Every signature in the protocol is

@@ -12,9 +12,10 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Exchanges;
 
 /// <summary>
 /// Answers the hub's three questions after a <see cref="RoundProtocol.Deal"/>. A repeated question gets the same

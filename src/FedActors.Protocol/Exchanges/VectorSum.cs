@@ -1,6 +1,7 @@
-using FedActors.Protocol.Messages;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Exchanges;
 
 /// <summary>A running sum of sealed vectors. Addition is exact, so their order does not matter. Not thread-safe.
 /// </summary>

@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Exchanges;
 
 /// <summary>One hospital's keys for one attempt. They mask one vector, and are wiped then. Not thread-safe.</summary>
 public sealed class AttemptKeys : IDisposable

@@ -8,8 +8,9 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
+using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Exchanges;
 
 /// <summary>What a hospital has agreed with the other members of an epoch. Not thread-safe.</summary>
 public sealed class Epoch : IDisposable

@@ -1,6 +1,6 @@
 using FedActors.Protocol.Numerics;
 
-namespace FedActors.Protocol.Studies;
+namespace FedActors.Protocol.SecureSum;
 
 /// <summary>An epsilon and a delta. They can be spent, requested or allowed.</summary>
 public readonly record struct PrivacyBudget(double Epsilon, double Delta)

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Studies;
+using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Studies;
 
 /// <summary>How many hospitals the sum of a round needs. The job's cohort and its shared noise both have a say.
 /// </summary>

@@ -1,6 +1,4 @@
-using FedActors.Protocol.Identity;
-
-namespace FedActors.Protocol.Messages;
+namespace FedActors.Protocol.Identity;
 
 /// <summary>
 /// The bytes of a vector, a model or a result. Small ones travel within their message. A large one travels as a file:
@@ -70,12 +68,4 @@ public sealed record Payload(long Length, ByteString Bytes, Digest? File = null)
             sum = sum[part.Length..];
         }
     }
-}
-
-/// <summary>A message that may have one large <see cref="Messages.Payload"/>.</summary>
-public interface ICarriesPayload : IRoundMessage
-{
-    Payload GetPayload();
-
-    ICarriesPayload With(Payload payload);
 }

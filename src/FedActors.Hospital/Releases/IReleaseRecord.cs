@@ -2,7 +2,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Releases;
 
 /// <summary>A hospital's durable list of everything that left it. Thread-safe. Each call may wait for the disk.
 /// </summary>

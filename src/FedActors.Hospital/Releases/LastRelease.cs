@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Releases;
 
 /// <summary>What a hospital has released for the newest round of a job. It follows from the release record.</summary>
 /// <param name="Round">0 if the hospital has released nothing.</param>

@@ -3,7 +3,7 @@ using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Messages;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Sessions;
 
 /// <summary>A hospital's studies. Every real node has them.</summary>
 /// <param name="Clock">Decides when a study has ended.</param>

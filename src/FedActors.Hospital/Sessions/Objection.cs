@@ -3,7 +3,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Sessions;
 
 /// <summary>Why a hospital takes no further part in an attempt.</summary>
 /// <param name="Detail">Whole sentences. They hold no patient's value.</param>
@@ -27,7 +27,7 @@ public sealed record Objection(DropReason Reason, string Detail, FaultNumber? Nu
         new(id, hospital, Reason, Detail) { Number = Number, Subject = Subject, Ledger = Ledger };
 }
 
-/// <summary>Ends the answer to a message of the hub with an <see cref="Agent.Objection"/>.</summary>
+/// <summary>Ends the answer to a message of the hub with an <see cref="Sessions.Objection"/>.</summary>
 public sealed class ObjectionException(Objection objection) : Exception(objection.Detail)
 {
     /// <inheritdoc cref="Objection.Of"/>

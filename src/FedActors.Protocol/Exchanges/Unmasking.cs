@@ -9,9 +9,10 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
+using FedActors.Protocol.SecureSum;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
-namespace FedActors.Protocol.SecureSum;
+namespace FedActors.Protocol.Exchanges;
 
 /// <summary>All that the hub needs to remove the masks of a guarded attempt.</summary>
 /// <param name="Invited">I, sorted. A holder's share has its position in this list.</param>

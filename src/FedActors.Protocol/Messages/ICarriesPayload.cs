@@ -1,0 +1,11 @@
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.Messages;
+
+/// <summary>A message that may have one large <see cref="Payload"/>.</summary>
+public interface ICarriesPayload : IRoundMessage
+{
+    Payload GetPayload();
+
+    ICarriesPayload With(Payload payload);
+}
