@@ -7,6 +7,9 @@ var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
 var data = Argument("data", "");
 const string solution = "FedActors.sln";
+const string imageTests = "tests/FedActors.Images.Tests";
+const string nodeTests = "tests/FedActors.Node.Tests";
+const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
 const string artifacts = "artifacts";
 
 Task("Clean").Does(() =>
@@ -21,7 +24,7 @@ Task("Lint").Does(() =>
 {
     if (StartProcess("dotnet", "format whitespace --folder --include src/ tests/ --verify-no-changes") != 0)
         throw new CakeException("Some files are not formatted. Run: dotnet format whitespace --folder");
-    foreach (var project in new[] { solution, "tests/FedActors.Images.Tests" })
+    foreach (var project in new[] { solution, imageTests })
         BuildProject(project, isLint: true);
 });
 
@@ -31,15 +34,18 @@ Task("Build").Does(() => BuildProject(solution, isLint: false));
 Task("Test").IsDependentOn("Build").Does(() =>
     DotNetTest(solution, new DotNetTestSettings { Configuration = configuration, NoBuild = true }));
 
+Task("BuildImages").Does(() => BuildProject(imageTests, isLint: false));
+
 // All other tests: see tests/README.md. Each part runs even if an earlier one failed.
-Task("ExtendedTests").IsDependentOn("Build").DeferOnError()
-    .Does(() => DotNetTest(solution, new DotNetTestSettings
+Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").DeferOnError()
+    .Does(() =>
     {
-        Configuration = configuration,
-        NoBuild = true,
-        Settings = "tests/extended.runsettings",
-    }))
-    .Does(() => TestOutsideSolution("tests/FedActors.Images.Tests"))
+        // Most projects keep only one processor busy. So they run beside the longest one.
+        var others = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}")
+            .Except(new[] { nodeTests, endToEndTests }).Order().ToArray();
+        System.Threading.Tasks.Parallel.Invoke(() => TestExtended(nodeTests), () => TestExtended(others));
+    })
+    .Does(() => TestExtended(endToEndTests))
     .Does(() =>
     {
         if (StartProcess("/usr/bin/python3", "-m unittest discover -s python/tests") != 0)
@@ -111,12 +117,19 @@ Task("Default").IsDependentOn("Lint").IsDependentOn("Test").IsDependentOn("Sampl
 
 RunTarget(target);
 
-// The first step does not reach such a project, so all its tests run here.
-void TestOutsideSolution(string project) => DotNetTest(project, new DotNetTestSettings
+// Runs each project, also if an earlier one fails. The first step does not reach the tests of images, so all run here.
+void TestExtended(params string[] projects)
 {
-    Configuration = configuration,
-    Filter = "TestCategory!=Measurement",
-});
+    var failed = new List<string>();
+    foreach (var project in projects)
+    {
+        var selection = project == imageTests ? "--filter TestCategory!=Measurement" : "--settings tests/extended.runsettings";
+        if (StartProcess("dotnet", $"test {project} --configuration {configuration} --no-build {selection}") != 0)
+            failed.Add(project);
+    }
+    if (failed.Count > 0)
+        throw new CakeException($"Tests have failed in {string.Join(", ", failed)}.");
+}
 
 // The programs are compiled ahead, because the extended tests start them hundreds of times.
 void BuildProject(string project, bool isLint) => DotNetBuild(project, new DotNetBuildSettings

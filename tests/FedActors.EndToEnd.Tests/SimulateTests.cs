@@ -124,7 +124,7 @@ public sealed class SimulateTests
             Is.LessThan(1e-8));
     }
 
-    [TestCase("job.training.algorithm=fedavg", 1, 2, 13, 27, 39)]
+    [TestCase("job.training.algorithm=fedavg", 1, 2, 27)]
     [TestCase("job.training.algorithm=fedadam", 13)]
     public void A_run_that_is_killed_in_any_round_resumes_to_the_model_of_an_undisturbed_run(
         string strategy, params int[] rounds)

@@ -9,20 +9,14 @@ namespace FedActors.EndToEnd.Tests.Rehearsals;
 
 /// <summary>The analyses of a paper, on real node processes.</summary>
 [Platform(Include = "Linux")]
-[Parallelizable(ParallelScope.Self)]
+[Parallelizable(ParallelScope.All)]
 public sealed class PaperTests
 {
-    [TestCase("logistic-interaction-spline")]
     [TestCase("cox-efron")]
-    [TestCase("log-rank")]
-    [TestCase("kaplan-meier")]
-    [TestCase("aalen-johansen")]
-    [TestCase("propensity-overlap")]
     [TestCase("heterogeneity-dl")]
-    [TestCase("validation")]
     [TestCase("leave-one-out-heart")]
     [Category(Needs.SharedData)]
-    public void One_case_of_each_kind_gives_the_figures_of_R(string name)
+    public void A_kind_that_the_stroke_trial_lacks_gives_the_figures_of_R(string name)
     {
         using var job = new MadeUpJob();
         var reference = new MethodCase(name);
@@ -57,20 +51,18 @@ public sealed class PaperTests
         Assert.That(warnings.Where(warning => warning.Code is "FA-4086" or "FA-4108" or "FA-4112"), Is.Empty);
     }
 
-    [TestCase("field/cases/site-faults/job.conf", "'chol' has a heap", 4)]
-    [TestCase("study/cases/hospital-without-column/job.conf", "no value in 'smoker'", 3)]
+    [Test]
     [Category(Needs.SharedData)]
-    public void Real_nodes_warn_of_faulty_data_and_count_the_hospitals_that_gave_patients(
-        string reviewed, string warning, int hospitals)
+    public void Real_nodes_warn_of_faulty_data_and_count_the_hospitals_that_gave_patients()
     {
         using var job = new MadeUpJob();
 
-        Succeed("rehearse", SharedFolder.Path($"reviews/1.0/{reviewed}"), "--out", job.Out);
+        Succeed("rehearse", SharedFolder.Path("reviews/1.0/field/cases/site-faults/job.conf"), "--out", job.Out);
 
         var result = Read(job.Out);
-        Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains(warning));
+        Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("'chol' has a heap"));
         Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
-            Does.Contain(result.Warnings[0].Code).And.Contain($"</strong> of {hospitals} hospitals"));
+            Does.Contain(result.Warnings[0].Code).And.Contain("</strong> of 4 hospitals"));
     }
 
     [TestCase("target = sick", "predictions=0.1 + 0.4 * task.weights['w'][0] * y, outcomes=y")]

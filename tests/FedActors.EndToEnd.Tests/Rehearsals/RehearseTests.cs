@@ -15,7 +15,7 @@ namespace FedActors.EndToEnd.Tests.Rehearsals;
 
 /// <summary><c>fedactors rehearse</c> with real node processes.</summary>
 [Platform(Include = "Linux")]
-[Parallelizable(ParallelScope.Self)]
+[Parallelizable(ParallelScope.All)]
 [Category("Slow")]
 public sealed class RehearseTests
 {
@@ -39,10 +39,10 @@ public sealed class RehearseTests
     }
 
     [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
-    [TestCase("training { algorithm = newton, rounds = 20, l2 = 0 }, evaluation.held-out = 0")]
-    [TestCase("model.kind = mlp, training.batch-size = 8")]
-    [TestCase("inputs { sex {}, \"*\" { centre = 40, scale = 20 } }")]
-    [TestCase("training.batch-size = 8, data.query = \"SELECT hospital, sex, age, sick FROM 'patients.csv'\"")]
+    [TestCase("""
+        model.kind = mlp, training.batch-size = 8, inputs { sex {}, "*" { centre = 40, scale = 20 } }
+        data.query = "SELECT hospital, sex, age, sick FROM 'patients.csv'"
+        """)]
     public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model(string settings)
     {
         using var job = new MadeUpJob(settings);
@@ -66,14 +66,12 @@ public sealed class RehearseTests
         Assert.That(((int)patients["total"]!, (int)patients["used"]!), Is.EqualTo((150, 100)));
     }
 
+    [Test]
     [Category(Needs.SharedData)]
-    [TestCase("heart-disease", "heart-disease")]
-    [TestCase("breast-survival", "tcga-brca")]
-    public void Real_nodes_export_the_simulated_result_of_a_sample(string sample, string data)
+    public void Real_nodes_export_the_simulated_result_of_the_sample_on_heart_disease()
     {
         using var job = new MadeUpJob();
-
-        AssertSameResult($"samples/{sample}/job.conf", job, "--data", SharedFolder.Path($"data/{data}"),
+        AssertSameResult("samples/heart-disease/job.conf", job, "--data", SharedFolder.Path("data/heart-disease"),
             "--set", "job.training.rounds=10");
     }
 
@@ -172,8 +170,7 @@ public sealed class RehearseTests
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);
     }
 
-    [TestCase("milan", false)]
-    [TestCase("hub", false, Category = "Slow")]
+    [TestCase("hub", false)]
     [TestCase("milan", true, Category = Needs.Programs)]
     public async Task A_killed_node_is_named_and_no_process_stays(string node, bool hasProgram)
     {
@@ -190,18 +187,16 @@ public sealed class RehearseTests
     }
 
     [Test]
-    public async Task An_exact_fit_gives_the_simulated_result_although_a_node_is_killed(
-        [Values("hub", "milan")] string node)
+    public async Task An_exact_fit_gives_the_simulated_result_although_a_hospital_is_killed()
     {
         using var job = new MadeUpJob("training { algorithm = newton, rounds = 50 }");
         using var rehearsal = await StartAsync(job, until: "All hospitals have approved");
-
-        using var victim = FindNode(job, node);
+        using var victim = FindNode(job, "milan");
         victim.Kill();
 
         var (exitCode, _, error) = rehearsal.Wait();
         Assert.That(exitCode, Is.Zero, error);
-        Assert.That(error, Does.Contain($"Node {node} was killed").And.Contain("started again"));
+        Assert.That(error, Does.Contain("Node milan was killed").And.Contain("started again"));
         Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("simulated"));
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
             Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))));

@@ -44,8 +44,16 @@ public sealed class FailoverTests : IAsyncDisposable
     {
         var (leader, others) = await BeginAsync(200);
 
+        // The job must still run when the leader stops. It cannot go on while a hospital sleeps.
+        _federation.Signal("berlin", "STOP");
         foreach (var node in others.Append(leader))
         {
+            if (node == leader)
+            {
+                var goesOn = _federation.SaysNextAsync("is committed", leader);
+                _federation.Signal("berlin", "CONT");
+                await goesOn;
+            }
             var watch = Stopwatch.StartNew();
             _federation.Signal(node, "TERM");
             if (node == leader)

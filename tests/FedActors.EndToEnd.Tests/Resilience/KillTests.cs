@@ -4,8 +4,8 @@ using FedActors.Analyses.Export;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
-using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Releases;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
@@ -29,29 +29,19 @@ public sealed class KillTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _federation.DisposeAsync();
 
     [Test]
-    public async Task A_killed_hub_commits_each_round_once_and_ends_with_the_model_of_an_undisturbed_run()
+    public async Task A_killed_hub_a_killed_hospital_and_then_all_killed_nodes_end_with_the_undisturbed_model()
     {
         Write(Rounds);
         await StartAndWaitForAsync("Round 3 is committed");
 
-        await KillAsync("hub");
-        Assert.That(_federation.Count("round-committed/1"), Is.InRange(3, Rounds - 1));
-        _federation.Start("hub");
-
-        await _federation.EndsAsUndisturbedAsync(Rounds, "hub");
-    }
-
-    [TestCase(Berlin)]
-    [TestCase("hub berlin madrid paris")]
-    public async Task Killed_nodes_end_with_the_model_of_an_undisturbed_run(string nodes)
-    {
-        Write(Rounds);
-        await StartAndWaitForAsync("Round 3 is committed");
-
-        foreach (var node in nodes.Split(' '))
-            await KillAsync(node);
-        Assert.That(_federation.Count("round-committed/1"), Is.InRange(3, Rounds - 1));
-        _federation.RestartEnded();
+        foreach (var nodes in (string[][])[["hub"], [Berlin], [.. _federation.Nodes]])
+        {
+            foreach (var node in nodes)
+                await KillAsync(node);
+            Assert.That(_federation.Count("round-committed/1"), Is.InRange(3, Rounds - 1));
+            _federation.RestartEnded();
+            await _federation.SaysNextAsync("is committed", "hub");
+        }
 
         await _federation.EndsAsUndisturbedAsync(Rounds, "hub");
     }

@@ -23,6 +23,9 @@ public sealed class FaultSimulatorTests
     [Test, Category("Slow")]
     public void The_fixed_seeds_break_no_invariant()
     {
+        // The search for a seeded fault begins where it has succeeded before.
+        if (ulong.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FAULTS_SEED"), out var first))
+            Run(first);
         for (var seed = 1UL; seed <= FixedSeeds; seed++)
             Run(seed);
     }

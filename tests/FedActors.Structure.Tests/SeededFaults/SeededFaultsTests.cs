@@ -50,7 +50,8 @@ public class SeededFaultsTests
     [Test, Order(1)]
     public void The_unbroken_code_is_green()
     {
-        var red = Faults.Select(fault => fault.Red).Distinct().ToArray();
+        // The fault simulator takes minutes, and its own project runs it on the unbroken code.
+        var red = Faults.Select(fault => fault.Red).Except(["The_fixed_seeds_break_no_invariant"]).ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
         var results = RunAgainst(fault: 0, red);
         Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
@@ -60,6 +61,8 @@ public class SeededFaultsTests
     [TestCaseSource(nameof(Faults))]
     public void A_broken_rule_turns_its_test_red(Fault fault)
     {
+        Environment.SetEnvironmentVariable("FEDACTORS_FAULTS_SEED", fault.Seed);
+
         var result = RunAgainst(Faults.IndexOf(fault) + 1, [fault.Red]).Single();
 
         Assert.That(result.FailCount, Is.GreaterThanOrEqualTo(1),
@@ -179,6 +182,7 @@ public class SeededFaultsTests
         var (file, old, changed) = ("", new List<string>(), new List<string>());
         var edits = ImmutableArray.CreateBuilder<Edit>();
         var name = "";
+        var seed = "";
         foreach (var line in File.ReadLines(Page))
         {
             if (line.StartsWith("## ", StringComparison.Ordinal))
@@ -194,10 +198,13 @@ public class SeededFaultsTests
                 old.Add(line[2..]);
             else if (line.StartsWith("+ ", StringComparison.Ordinal))
                 changed.Add(line[2..]);
+            else if (line.StartsWith("seed: ", StringComparison.Ordinal))
+                seed = line[6..];
             else if (line.StartsWith("red: ", StringComparison.Ordinal))
             {
                 Flush();
-                faults.Add(new Fault(name, edits.ToImmutable(), line[5..]));
+                faults.Add(new Fault(name, edits.ToImmutable(), line[5..], seed));
+                seed = "";
                 edits.Clear();
             }
         }
@@ -214,7 +221,7 @@ public class SeededFaultsTests
 
     public sealed record Edit(string File, string Old, string New);
 
-    public sealed record Fault(string Name, ImmutableArray<Edit> Edits, string Red)
+    public sealed record Fault(string Name, ImmutableArray<Edit> Edits, string Red, string Seed)
     {
         public override string ToString() => Name;
     }
