@@ -8,7 +8,6 @@ var configuration = Argument("configuration", "Release");
 var data = Argument("data", "");
 const string solution = "FedActors.sln";
 const string imageTests = "tests/FedActors.Images.Tests";
-const string nodeTests = "tests/FedActors.Node.Tests";
 const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
 const string artifacts = "artifacts";
 
@@ -40,10 +39,11 @@ Task("BuildImages").Does(() => BuildProject(imageTests, isLint: false));
 Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").DeferOnError()
     .Does(() =>
     {
-        // Most projects keep only one processor busy. So they run beside the longest one.
+        // Most projects keep only one processor busy. These two take about as long as all others together.
+        string[] longest = ["tests/FedActors.Node.Tests", "tests/FedActors.Structure.Tests"];
         var others = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}")
-            .Except(new[] { nodeTests, endToEndTests }).Order().ToArray();
-        System.Threading.Tasks.Parallel.Invoke(() => TestExtended(nodeTests), () => TestExtended(others));
+            .Except(longest.Append(endToEndTests)).Order().ToArray();
+        System.Threading.Tasks.Parallel.Invoke(() => TestExtended(longest), () => TestExtended(others));
     })
     .Does(() => TestExtended(endToEndTests))
     .Does(() =>

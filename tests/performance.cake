@@ -72,5 +72,6 @@ string Measure(string what, string command, Func<Func<string, double>, double, s
         throw new CakeException($"'{command}' has failed.");
     var document = JsonNode.Parse(string.Join('\n', output));
     var measured = describe(key => (double)document[key], clock.Elapsed.TotalSeconds);
+    Information($"{what}: {measured}");
     return $"| {what} | `{command.Split(" --out ")[0]}` | {measured} |";
 }
