@@ -40,6 +40,7 @@ Task("Performance").IsDependentOn("Build").Does(() =>
         `dotnet cake --target=Performance` wrote this page from one run on {DateTime.UtcNow:yyyy-MM-dd}, with {Environment.ProcessorCount} cores and no GPU.
         All nodes shared this machine. A proxy added the delay: 20 ms in each direction. Run the target to get your own figures.
         A round's time is the median. Its processor time is that of all nodes together, and its memory is the peak above an idle node.
+        A benchmark warms up for as many rounds as it measures, at most 200. So its short runs still include compilation.
 
         `bench` stands for `dotnet run -c Release --project tests/FedActors.Benchmarks --`. The other commands are those of `fedactors`.
 
