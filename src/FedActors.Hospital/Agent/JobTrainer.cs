@@ -240,8 +240,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // Every update passes here before it leaves the hospital. So the release record misses none.
     private Result Release(Train task, byte[]? update)
     {
-        var entry = ReleaseEntry.DescribeVector(site.Hospital, task.Permit, task.Offer, task.Round);
-        if (TryRecord(releases => releases.Append(entry)) is { } fault)
+        if (TryRecord(releases => releases.Append(DescribeVector(task))) is { } fault)
         {
             UpdateBuffers.Return(update ?? []);
             return new NotRecorded(task, fault);
@@ -250,6 +249,10 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         LargeGarbage.Collect(task.Round.Code.Bytes);
         return new Trained(task, update);
     }
+
+    // An entry names all other hospitals. A large simulation keeps no record, and must not pay for that.
+    private ReleaseEntry DescribeVector(Train task) =>
+        ReleaseEntry.DescribeVector(site.Hospital, task.Permit, task.Offer, task.Round);
 
     private Fault? TryRecord(Action<IReleaseRecord> use)
     {
