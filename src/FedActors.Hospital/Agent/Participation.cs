@@ -111,13 +111,13 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
                 Enqueue(new SessionRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
                 break;
             case JobTrainer.Refused { Reason: var refusal }:
-                Decline(turn, new Objection(DropReason.PrivacyRefused, $"{refusal}", refusal.Number));
+                Decline(turn, Objection.Of(refusal));
                 break;
             case JobTrainer.Unapproved unapproved:
                 Decline(turn, Objection.Unapproved(unapproved.Answer));
                 break;
             case JobTrainer.Unfit { Fault: var fault }:
-                DeclineStep(turn, new Objection(DropReason.Refused, $"{fault}", fault.Number));
+                DeclineStep(turn, Objection.Of(fault));
                 break;
             // The fault names a path. It stays in the hospital's log.
             case JobTrainer.NotRecorded { Fault: var fault }:

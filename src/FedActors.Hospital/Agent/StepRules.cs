@@ -19,7 +19,7 @@ public static class StepRules
     {
         var policy = site.Privacy?.Policy;
         if (CheckPolicy(round, site) is { } refusal)
-            return new Objection(DropReason.PrivacyRefused, $"{refusal}", refusal.Number);
+            return Objection.Of(refusal);
         if (CheckRemaining(round, site) is { } tooFew)
             return Objection.Of(DropReason.PrivacyRefused, tooFew.Number, $"{tooFew.What} {tooFew.Fix}");
         var cap = round.Step.WeightCap;

@@ -156,7 +156,7 @@ public sealed class BlindSums : ISumProtection
             ? privacy.Compare(wanted.Ledgers, call.Hospital)
             : rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing();
         if (refusal is not null)
-            throw new ObjectionException(new Objection(DropReason.PrivacyRefused, $"{refusal}", refusal.Number));
+            throw new ObjectionException(Objection.Of(refusal));
         return call.Site.SignLedgerHead()!;
     }
 

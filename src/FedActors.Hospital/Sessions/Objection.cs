@@ -1,3 +1,4 @@
+using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -20,6 +21,10 @@ public sealed record Objection(DropReason Reason, string Detail, FaultNumber? Nu
     public static Objection Of(DropReason reason, FaultNumber number, string what) =>
         new(reason, $"{number.Code()}: {what}", number);
 
+    public static Objection Of(PrivacyRefusal refusal) => new(DropReason.PrivacyRefused, $"{refusal}", refusal.Number);
+
+    public static Objection Of(Fault fault) => new(DropReason.Refused, $"{fault}", fault.Number);
+
     public static Objection Unapproved(StudyProtocol.Answer answer) =>
         new(DropReason.NotApproved, $"{answer}", answer.Number);
 
@@ -30,7 +35,7 @@ public sealed record Objection(DropReason Reason, string Detail, FaultNumber? Nu
 /// <summary>Ends the answer to a message of the hub with an <see cref="Sessions.Objection"/>.</summary>
 public sealed class ObjectionException(Objection objection) : Exception(objection.Detail)
 {
-    /// <inheritdoc cref="Objection.Of"/>
+    /// <inheritdoc cref="Objection.Of(DropReason, FaultNumber, string)"/>
     public ObjectionException(DropReason reason, FaultNumber number, string what)
         : this(Objection.Of(reason, number, what))
     {

@@ -45,8 +45,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
     private static ObjectionException Refuse(string what) =>
         new(DropReason.Refused, SumFaults.SecaggStartUnknown, what);
 
-    private static ObjectionException Refuse(Fault fault) =>
-        new(new Objection(DropReason.Refused, $"{fault}", fault.Number));
+    private static ObjectionException Refuse(Fault fault) => new(Objection.Of(fault));
 
     private JobHistory Inherit(EarlierResult earlier)
     {

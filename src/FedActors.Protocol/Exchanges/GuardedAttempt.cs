@@ -76,7 +76,7 @@ public sealed class GuardedAttempt : IDisposable
         RequireEnough(inbox.Dealers, _keys.Offer.Invited);
         var others = inbox.Dealers.Remove(_keys.Self);
         if (inbox.Envelopes.Length != others.Length)
-            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "The inbox has not one envelope from each dealer.");
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "The inbox must have one envelope from each dealer.");
         foreach (var (dealer, envelope) in others.Zip(inbox.Envelopes))
             _shares[dealer] = OpenEnvelope(dealer, envelope);
 

@@ -11,7 +11,7 @@ namespace FedActors.Protocol.Keys;
 /// <param name="Content">Encrypted: the hospital's signature, and then the text.</param>
 public sealed record Letter(HospitalId Hospital, int Round, ImmutableArray<ReaderBox> Boxes, ByteString Content)
 {
-    /// <summary>The hub stores no longer letter.</summary>
+    /// <summary>The hub drops a letter with more bytes.</summary>
     public const int MostBytes = 1 << 19;
 
     public long CountBytes() => Content.Length + Boxes.Sum(box => box.CountBytes());

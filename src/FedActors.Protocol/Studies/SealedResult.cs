@@ -72,7 +72,7 @@ public sealed class ResultPart
 /// <param name="Result">As <see cref="SealedResult.Name"/>.</param>
 public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agrees, ByteString Answer)
 {
-    /// <summary>The hub stores no longer answer.</summary>
+    /// <summary>The hub drops an answer with more bytes.</summary>
     public const int MostBytes = 1 << 13;
 
     public Signature Signature { get; init; }

@@ -3,8 +3,8 @@ using FedActors.Runtime.Api;
 
 namespace FedActors.Runtime.Commands;
 
-/// <summary>Words committed rounds. The hub words what it knows. A researcher's program words them again, with what
-/// it has decrypted.</summary>
+/// <summary>Describes committed rounds for people. The hub describes what it knows. A researcher's program adds what it
+/// has decrypted.</summary>
 public static class RoundText
 {
     /// <summary>One line for <c>job watch</c>.</summary>
