@@ -266,19 +266,28 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         await node!.DisposeAsync();
     }
 
-    public async Task<NodeHost> StartAsync(string file)
+    /// <summary>Starts all hospitals. The job cannot end until the test releases the brake.</summary>
+    public async Task<JobBrake> StartBrakedHospitals()
+    {
+        var brake = new JobBrake();
+        foreach (var hospital in Hospitals)
+            await StartAsync(WriteHospital(hospital), brake.Load);
+        return brake;
+    }
+
+    public async Task<NodeHost> StartAsync(string file, TrainerFactory? load = null)
     {
         Study.Approve(file);
-        var node = await StartNode(NodeFile.Read(file));
+        var node = await StartNode(NodeFile.Read(file), load: load);
         _nodes.Add(Path.GetFileName(Path.GetDirectoryName(file))!, node);
         return node;
     }
 
     /// <summary>Starts a node as its program does.</summary>
-    public static async Task<NodeHost> StartNode(NodePlan plan, TimeProvider? clock = null)
+    public static async Task<NodeHost> StartNode(NodePlan plan, TimeProvider? clock = null, TrainerFactory? load = null)
     {
         var log = new NodeHistory();
-        var node = await NodeHost.StartAsync(plan, clock ?? TimeProvider.System, HospitalTrainers.Load, log);
+        var node = await NodeHost.StartAsync(plan, clock ?? TimeProvider.System, load ?? HospitalTrainers.Load, log);
         log.AttachTo(node);
         return node;
     }

@@ -178,12 +178,14 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var hub = await StartHub();
         await Submit(hub, file);
         Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(HubFaults.NothingCommitted));
-        foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital);
+        var brake = await _federation.StartBrakedHospitals();
         await foreach (var reply in Run(hub, "job watch", "small"))
         {
             if (reply.Text.Contains("step train", StringComparison.Ordinal))
+            {
                 await One(hub, "job pause", "small", ("reason", "maintenance"));
+                brake.Release();
+            }
             if (reply.Text.Contains("is paused", StringComparison.Ordinal))
                 break;
         }
