@@ -228,18 +228,18 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     [Test]
     public async Task An_aggregator_that_dies_in_the_middle_of_a_round_costs_neither_the_round_nor_its_model()
     {
-        var job = _federation.WriteJob(keys: "training { rounds = 20 }");
+        var job = _federation.WriteJob(keys: "training { rounds = 100 }");
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
         var opened = LogLine.Of(aggregator.System, "Round study.small#4: its vectors are added here");
         var lost = LogLine.Of(hub.System, "its vectors are added here now");
-        var brake = await _federation.StartBrakedHospitals();
+        foreach (var hospital in SmallFederation.Hospitals)
+            await _federation.StartHospital(hospital);
 
         await opened;
         ((ExtendedActorSystem)aggregator.System).Abort();
 
         await lost;
-        brake.Release();
         await EndsWithTheModelOf(job, hub);
         Assert.That((await Ask(hub, new OperatorRequest.ListRounds()))["failedAttempts"]!.AsArray(), Is.Empty);
     }
