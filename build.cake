@@ -52,6 +52,14 @@ Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").DeferO
             throw new CakeException("The tests of the Python module failed.");
     });
 
+// The tests that repeat a training or the fault simulator many times. CI runs their neighbours with few runs.
+Task("ManyRuns").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "TestCategory=ManyRuns",
+}));
+
 // Runs the fault simulator with new seeds for --minutes=N. With --seed=N, it repeats one run and prints every move.
 Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {
@@ -59,6 +67,7 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
     NoBuild = true,
     Filter = "Name=New_seeds_break_no_invariant",
     Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
     EnvironmentVariables =
     {
         ["FEDACTORS_FAULTS_MINUTES"] = Argument("minutes", "1"),
@@ -73,7 +82,31 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
     NoBuild = true,
     Filter = "FalseAlarmTests",
     Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
     EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
+}));
+
+// Measures the recipe for noise on real patients, and attacks it with 1,000 runs in each of two worlds. --features=DIR names a
+// folder with skin/ and xray/. Each holds the encoder's features.parquet and the index.csv of its images.
+Task("Recipe").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "TwoWorldsTests|The_biopsies_reach|The_strokes_reach" + (HasArgument("features") ? "|The_images_reach" : ""),
+    Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
+    EnvironmentVariables = { ["FEDACTORS_WORLDS"] = "1000", ["FEDACTORS_FEATURES"] = Argument("features", "") },
+}));
+
+// Fits 300 resampled data sets of each model with noise, and reports the coverage and the width of the intervals.
+Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "CoverageTests",
+    Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
+    EnvironmentVariables = { ["FEDACTORS_DATA_SETS"] = "300" },
 }));
 
 // Writes the job settings into hocon/reference.conf, the commands into docs/commands.md, and the faults into docs/errors.md.
@@ -106,6 +139,7 @@ Task("Soak").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.EndTo
     NoBuild = true,
     Filter = "Name=Nothing_acknowledged_is_lost_and_exact_results_stay_the_same",
     Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
     EnvironmentVariables =
     {
         ["FEDACTORS_SOAK_MINUTES"] = Argument("minutes", "30"),
@@ -116,6 +150,9 @@ Task("Soak").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.EndTo
 Task("Default").IsDependentOn("Lint").IsDependentOn("Test").IsDependentOn("Samples");
 
 RunTarget(target);
+
+// A test that passes is silent by default, but these targets exist for their figures.
+ProcessArgumentBuilder ShowOutput(ProcessArgumentBuilder arguments) => arguments.Append("-- NUnit.ConsoleOut=1");
 
 // Runs each project, also if an earlier one fails. The first step does not reach the tests of images, so all run here.
 void TestExtended(params string[] projects)

@@ -12,26 +12,37 @@
 
 Without a node, the same script does one round on its own. docs/trainers.md of FedActors is the guide.
 
-A researcher runs a job from a notebook, and gets tables for pandas (docs/analyses.md)::
+With noise for patients, the script gives the loss of one patient, and the node does the rest::
 
-    fa.simulate("adjusted.conf").tables["terms"]
-    fa.run("adjusted.conf", study="stroke-trial").tables["terms"]
+    fa.torch.train_privately(model, lambda model, patient: criterion(model(read(patient)), label(patient)))
+
+A researcher works as with statsmodels. docs/python-and-r.md is the guide::
+
+    study = fa.simulation(frame, hospital="centre")      # or, in a federation: fa.study("heparin")
+    study.glm("died ~ arm + age", family="binomial").summary()
 """
 
 from __future__ import annotations
 
 from operator import length_hint
-from typing import Any, Iterable, Iterator, Mapping, Optional, TypeVar
+from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, TypeVar
 
 from . import flower, safetensors, torch
-from ._jobs import JobError, JobWarning, Result, run, simulate
+from ._command import JobError
+from ._patients import Patient
 from ._program import Program, Stopped
+from ._results import JobWarning, Report, Result
+from ._studies import Simulation, Study, amend, datasets, dictionary, mock, propose, simulation, study
 from ._task import Task
 from ._version import VERSION as __version__
 
 __all__ = [
-    "JobError", "JobWarning", "Result", "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "run",
-    "safetensors", "send", "simulate", "steps", "torch",
+    # For researchers.
+    "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary", "mock",
+    "propose", "simulation", "study",
+    # For training scripts.
+    "Patient", "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "safetensors", "send",
+    "steps", "torch", "train_privately",
 ]
 
 _program: Optional[Program] = None
@@ -89,6 +100,23 @@ def send(
         task stays open.
     """
     _begun().send(weights, patients, loss, predictions, outcomes, metrics or {}, pictures or {})
+
+
+def train_privately(
+    gradient: Callable[[Mapping[str, Any], Patient], Mapping[str, Any]],
+    predict: Optional[Callable[[Mapping[str, Any], Patient], Any]] = None,
+) -> None:
+    """Answers all tasks of a job with noise for patients. Call it after ``init``, instead of the loop.
+
+    The node samples the patients, clips each gradient, adds the noise and takes the steps. One thing is trusted: what
+    the two functions return for a patient depends on no other patient. If one raises an error, that patient adds
+    nothing. The global generators of ``random``, NumPy and PyTorch are seeded for each patient.
+
+    :param gradient: Gets the read-only weights and one patient. Returns the gradient of her loss, name -> array.
+    :param predict: Returns one prediction for each of her rows: the probability of yes, a number in the target's unit,
+        or one probability for each class. Without it, the model is not tested.
+    """
+    _begun().train_privately(gradient, predict)
 
 
 def progress(done: int, total: Optional[int] = None) -> None:

@@ -1,19 +1,23 @@
 from __future__ import annotations
 
 import atexit
+import csv
+import itertools
 import os
 import shutil
 import sys
 import tempfile
 from pathlib import Path
-from typing import Dict, Optional
+from typing import Any, Callable, Dict, Iterable, Optional
 
 import numpy as np
 
 from . import safetensors
-from ._task import Result, Task
+from ._task import PatientTask, Result, Task
 
 START = "start.safetensors"
+
+_TRIED_ROWS = 8
 
 
 class Alone:
@@ -33,6 +37,25 @@ class Alone:
         folder = Path(tempfile.mkdtemp(prefix="fedactors-"))
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         return Task(safetensors.read(START), data, round=1, seed=1, job="alone", settings={}, folder=folder)
+
+    def next_with_patients(self) -> Optional[PatientTask]:
+        """Tries the first rows of ``patients.csv``, each as a patient, if there is such a file."""
+        task = self.next()
+        if task is None:
+            return None
+        rows = 0
+        if (task.data / "patients.csv").exists():
+            with open(task.data / "patients.csv", newline="", encoding="utf-8") as file:
+                rows = len(list(itertools.islice(csv.DictReader(file), _TRIED_ROWS)))
+        places = [{"first": row, "rows": 1, "seed": row} for row in range(rows)]
+        return PatientTask(**vars(task), tensors=tuple(task.weights), places=places)
+
+    def finish_each(self, results: Iterable[np.ndarray], report: Callable[[], Dict[str, Any]]) -> None:
+        tried = sum(1 for _ in results)
+        error = report()["error"]
+        outcome = f"tried {tried} gradients" if tried > 0 else "no patients.csv to try"
+        failure = "" if error is None else f" The first error: {error}."
+        print(f"fedactors: without a node: {outcome}.{failure} Start weights: {START}", file=sys.stderr)
 
     def progress(self, done: int, total: Optional[int]) -> None:
         pass

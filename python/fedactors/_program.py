@@ -4,7 +4,7 @@ import dataclasses
 import math
 import os
 from pathlib import Path
-from typing import Any, Mapping, Optional, Union
+from typing import Any, Iterator, Mapping, Optional, Union
 
 import numpy as np
 
@@ -12,7 +12,8 @@ from . import _tests
 from ._alone import Alone
 from ._layout import Layout, to_array
 from ._node import Node
-from ._task import Result, Task
+from ._patients import Answers, Gradient, PatientTable, Predict
+from ._task import PatientTask, Result, Task
 
 
 class Stopped(Exception):
@@ -35,6 +36,8 @@ class Program:
             raise RuntimeError(f"Round {self._open.round} has no result yet: call fedactors.send(...) first.")
         if self._ready is None:
             task = self._node.next()
+            if isinstance(task, PatientTask):
+                raise RuntimeError("The job has noise for patients. So the script must call fedactors.train_privately.")
             if task is not None:
                 weights = self._layout.join(task.weights)
                 self._ready = dataclasses.replace(task, weights=weights)
@@ -80,8 +83,34 @@ class Program:
         self._open = None
         _tests.begin(None)
 
+    def train_privately(self, gradient: Gradient, predict: Optional[Predict]) -> None:
+        table = PatientTable()
+        wait = self._node.next_with_patients if isinstance(self._node, Alone) else self._node.next
+        for task in iter(wait, None):
+            if not isinstance(task, PatientTask):
+                raise RuntimeError("train_privately needs a job with noise for patients. Set job.privacy.mode.")
+            self._answer(task, table, gradient, predict)
+
     def close(self) -> None:
         self._node.close()
+
+    def _answer(self, task: PatientTask, table: PatientTable, gradient: Gradient, predict: Optional[Predict]) -> None:
+        is_wanted = len(task.places) > 0 and (task.each == "gradients" or predict is not None)
+        patients = table.list(task.data, task.places, task.settings) if is_wanted else []
+        answers = Answers(task, self._layout.join(task.weights), patients)
+        if task.each == "predictions" and predict is not None:
+            results = answers.list_predictions(predict)
+        else:
+            results = answers.list_gradients(gradient)
+
+        def follow() -> Iterator[np.ndarray]:
+            for done, numbers in enumerate(results, 1):
+                yield numbers
+                self.progress(done, len(patients))
+
+        self._node.finish_each(
+            follow(), lambda: {"patients": len(patients), "failed": answers.failed, "error": answers.error}
+        )
 
 
 def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:

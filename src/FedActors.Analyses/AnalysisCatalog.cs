@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
@@ -41,10 +43,22 @@ public sealed class AnalysisCatalog
     {
         var name = job.Settings.Analysis;
         if (Find(name) is { } kind)
-            return kind.Create(job);
+            return AddNames(kind, job);
         // An officer reads this fault. A stranger must not write sentences into it.
         var quoted = HospitalId.IsPlain(name) ? $"'{name}'" : "The job's analysis";
         throw SettingFault.Refuse(JobFaults.UnknownAnalysis, "analysis", $"{quoted} is not a known analysis.",
             $"Write one of: {string.Join(", ", Kinds.Select(known => known.Name))}.");
+    }
+
+    // Each result says what its columns and variables mean.
+    private static Sequence AddNames(AnalysisKind kind, JobContext job)
+    {
+        // A fault of a variable comes before the faults of its uses.
+        var labels = new Labels(job.Columns);
+        var analysis = kind.Create(job);
+        var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
+        var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
+        return new Sequence(analysis, new Publication(new Disclosure(0), (_, result) =>
+            labels.AddColumns(JobVariables.Publish(job, result), names).AddLabel(ResultRoles.Population, population)));
     }
 }

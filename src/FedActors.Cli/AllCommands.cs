@@ -33,6 +33,7 @@ internal sealed class AllCommands
             ConsoleCommand.Create(terminal, json),
             DataCommands.Data(terminal, json),
             DataCommands.Predict(terminal, json),
+            new NotebookCommands(terminal, simulate).Create(),
             PrivacyCommands.Create(terminal, json),
             OfficeCommands.Create(terminal, json),
             JoinCommand.Create(terminal, json),

@@ -110,7 +110,8 @@ internal static class DataCommands
             var page = parsed.GetValue(report);
             var images = page is null ? [] : Array.FindAll(given, Directory.Exists);
             var files = Array.FindAll(given, name => !images.Contains(name));
-            var patients = new NewPatients(model, files, parsed.GetValue(query), readsTarget: page is not null, cancel);
+            var source = TableFiles.ChooseSource(files, parsed.GetValue(query));
+            var patients = new NewPatients(model, source, files, readsTarget: page is not null, cancel);
             if (page is not null)
             {
                 var html = ImagePage.Render(

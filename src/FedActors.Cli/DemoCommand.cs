@@ -46,7 +46,7 @@ internal static class DemoCommand
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
         const string Purpose = "Can five hospitals together learn to recognise malignant breast tumours?";
-        var study = new RehearsedStudy("biopsies", Purpose, [job]) { HasBudget = false };
+        var study = new RehearsedStudy("biopsies", Purpose, [job]);
         await using var rehearsal = new Rehearsal(study, path, port: 0, terminal.ToProgress());
         await rehearsal.LeaveApprovalAsync(Visited, cancel);
         var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
@@ -82,7 +82,7 @@ internal static class DemoCommand
     private static string Unpack(string folder)
     {
         Directory.CreateDirectory(folder);
-        foreach (var name in (string[])[JobFile, "biopsies.csv"])
+        foreach (var name in (string[])[JobFile, "dictionary.conf", "biopsies.csv"])
         {
             using var source = typeof(DemoCommand).Assembly.GetManifestResourceStream(name)!;
             using var target = File.Create(Path.Combine(folder, name));

@@ -43,20 +43,19 @@ internal static class DictionaryCommands
     {
         var file = new Argument<string>("DICTIONARY") { Description = "A dictionary file." };
         var output = Required("--out", "FILE.csv", "A new file for the patients.");
-        var patients = Count("--patients", "N", "The number of patients.", 1000, 1, 10_000_000);
-        var hospitals = Count("--hospitals", "N", "The number of hospitals.", 5, 1, 10_000);
         var command = new CommandWithExample(
             "mock", "Makes up patients and hospitals that follow a dictionary, to try jobs on. Results mean nothing.",
-            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output, patients, hospitals };
+            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output };
+        var size = new MockOptions(command);
         command.SetAction(parsed =>
         {
             var dictionary = DictionaryFile.Read(parsed.GetValue(file)!, DictionarySection.Read);
             var path = parsed.GetValue(output)!;
-            var count = parsed.GetValue(patients);
+            var count = parsed.GetValue(size.Patients);
             OutputFile.RequireNew(path);
             using (var csv = OutputFile.Create(path))
             {
-                foreach (var cells in MockPatients.MakeLines(dictionary, count, parsed.GetValue(hospitals)))
+                foreach (var cells in MockPatients.MakeLines(dictionary, count, parsed.GetValue(size.Hospitals)))
                     csv.WriteLine(OutputFile.WriteRow(cells));
             }
             terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },

@@ -24,9 +24,6 @@ internal sealed class HubOptions
         command.Add(_node);
     }
 
-    /// <summary>Whether the command line has one of the options.</summary>
-    public bool AreGiven(ParseResult parsed) => (parsed.GetValue(_identity) ?? parsed.GetValue(_node)) is not null;
-
     /// <summary>An option wins over a variable, and an identity wins over the loopback port.</summary>
     /// <inheritdoc cref="HubEndpoint.ConnectAsync" path="/exception"/>
     public async Task<HubEndpoint> ConnectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancel)

@@ -187,8 +187,10 @@ internal static class LedgerCommands
     private static JsonObject Pair(PrivacyBudget budget) =>
         new() { ["epsilon"] = budget.Epsilon, ["delta"] = budget.Delta };
 
-    private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap) =>
-        new(Math.Max(0, cap.Epsilon - ledger.Spent.Epsilon), Math.Max(0, cap.Delta - ledger.Spent.Delta));
+    // Under Renyi composition all jobs share one delta, so no job uses it up.
+    private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap) => new(
+        Math.Max(0, cap.Epsilon - ledger.Spent.Epsilon),
+        ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - ledger.Spent.Delta) : cap.Delta);
 
     private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isOfLedger)
     {
@@ -216,7 +218,7 @@ internal static class LedgerCommands
                 _ => $"{grant.Terms.Cost}",
             };
             var closed = grant.IsClosed ? ", closed" : "";
-            Line("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} rounds charged{closed}, "
+            Line("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} parts charged{closed}, "
                 + $"granted {grant.At:yyyy-MM-dd}");
         }
         foreach (var loss in ledger.Reconciliations)

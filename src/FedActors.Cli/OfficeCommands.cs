@@ -65,17 +65,20 @@ internal static class OfficeCommands
         var output = InvitationFolder();
         var days = Count("--days", "N", "Days until the invitation expires.",
             CertificateAuthority.InvitationDays, 1, 90);
+        var fullName = WithDefault("--full-name", "TEXT", "The person's name, for the data officers.", "");
+        var institution = WithDefault("--institution", "TEXT", "Where the person works, for the data officers.", "");
         var command = new CommandWithExample("invite",
             "Writes NAME.invite for each name. It cancels an earlier invitation. A member that has lost its key is "
                 + "invited again.",
             "fedactors office invite berlin milan paris --role hospital")
-        { names, role, office, output, days };
+        { names, role, fullName, institution, office, output, days };
         command.SetAction(parsed =>
         {
             var authority = Open(parsed.GetValue(office)!, terminal);
             var chosen = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
-            var files = authority.Invite(
-                parsed.GetValue(names)!, chosen, parsed.GetValue(output)!, parsed.GetValue(days));
+            var identity = new RealIdentity(parsed.GetValue(fullName)!.Trim(), parsed.GetValue(institution)!.Trim());
+            var files = authority.Invite(parsed.GetValue(names)!, chosen, parsed.GetValue(output)!,
+                parsed.GetValue(days), identity is ("", "") ? null : identity);
             terminal.Answer(parsed.GetValue(json), new { Invitations = files }, $"""
                 {string.Join('\n', files)}
                 Each invitation is a secret. Send it directly to its member, never through the hub's operator.

@@ -1,9 +1,12 @@
 using System.CommandLine;
-using FedActors.Hospital.Approvals;
+using System.Text.Json.Nodes;
+using FedActors.Core.Results;
 using FedActors.Hospital.Officer;
+using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 using FedActors.Runtime.Commands;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -25,31 +28,53 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateApprove()
     {
-        var job = Optional<string?>(
-            "--job", "NAME", "Approve this job: one that is not planned, or any after a restore.");
-        var unplanned = Optional<int?>("--unplanned-jobs", "N",
-            "Let this many unplanned jobs without noise run without asking you. Default: none.");
+        var job = Optional<string?>("--job", "NAME", "Approve only this job, which waits for you.");
+        var version = Optional<int?>("--study-version", "N",
+            "The version that you have read. Nothing is approved if a newer one has arrived.");
         var keys = Optional<string?>(
             "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' gives the code.");
+        var removed = new Option<string?>("--unplanned-jobs") { Hidden = true };
         var command = new CommandWithExample("approve",
-            "At a hospital: approves a study, and takes its snapshot of the patients. Read 'study show' first.",
+            "At a hospital: approves a study or its amendment, and takes the snapshot of the patients. After a "
+                + "renewal, it allows exploring again. Read 'study show' first.",
             "fedactors study approve heparin --config node.conf")
         {
-            _study, _config, _officer, job, unplanned, keys, _accept,
+            _study, _config, _officer, job, version, keys, _accept, removed,
         };
         command.SetAction(parsed =>
         {
-            var allowed = parsed.GetValue(unplanned);
-            if (allowed < 0 || allowed is not null && parsed.GetValue(job) is not null)
-                throw new FaultException(new Fault(InputFaults.Usage, "--unplanned-jobs cannot be used like this.",
-                    "command line", "Give a number from 0 on, and no --job."));
+            if (parsed.GetValue(removed) is not null)
+                throw new FaultException(new Fault(InputFaults.Usage, "--unplanned-jobs is removed.", "command line",
+                    "The researchers ask for such jobs with the section explore of their study."));
             if (parsed.GetValue(job) is { } name)
             {
                 DecideJob(parsed, name, isApproved: true, reason: "");
                 return;
             }
-            var officer = Open(parsed, parsed.GetValue(keys));
-            Report(parsed, officer.Approve(parsed.GetValue(_study)!, allowed, parsed.GetValue(_accept)));
+            var officer = new DataOfficer(
+                HospitalNode.Read(parsed.GetValue(_config)!), RequireText(parsed, _officer), terminal.Clock)
+            {
+                Log = Note,
+                SeenKeys = parsed.GetValue(keys),
+                SeenVersion = parsed.GetValue(version),
+            };
+            Report(parsed, officer.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
+        });
+        return command;
+    }
+
+    public Command CreateRelease()
+    {
+        var job = Required("--job", "NAME", "The job whose result you have read with 'study show --job'.");
+        var command = new CommandWithExample("release",
+            "At a hospital with release = reviewed: lets a result go to the researchers. To keep it, refuse its job.",
+            "fedactors study release heparin --config node.conf --job table-1") { _study, _config, _officer, job };
+        command.SetAction(parsed =>
+        {
+            var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
+            Open(parsed).Release(study, name);
+            terminal.Answer(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
+                $"This hospital signs the result of job {name}. It leaves when all reviewing hospitals have done so.");
         });
         return command;
     }
@@ -58,7 +83,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var command = new CommandWithExample("renew",
             "At a hospital: gives an approved study today's patients, for example after an opt-out. Jobs that have "
-                + "begun with other patients end, and so does the allowance of unplanned jobs.",
+                + "begun with other patients end, and exploring stops until you approve again. Each planned job may "
+                + "run once more.",
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
         command.SetAction(
             parsed => Report(parsed, Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept))));
@@ -82,7 +108,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         return command;
     }
 
-    public Command CreateRefuse() => CreateRefusal("refuse", "At a hospital: refuses a study, or one of its jobs.");
+    public Command CreateRefuse() =>
+        CreateRefusal("refuse", "At a hospital: refuses a study, its amendment, or one of its jobs.");
 
     public Command CreateWithdraw() => CreateRefusal("withdraw",
         "At a hospital: leaves an approved study. It counts before the next release. The snapshot is deleted.");
@@ -114,23 +141,28 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var documents = studies.Select(review => new
         {
             Study = review.Plan.Name,
-            Verdict = EnumText.Of(review.Verdict),
-            review.Study.Signed.Author,
+            review.Asked.Plan.Version,
+            Verdict = review.Word,
+            review.Asked.Author,
             review.Plan.Dataset,
             Snapshot = review.SnapshotState,
             review.Plan.Ends,
             WaitingJobs = ListWaiting(review),
+            WaitingResults = review.Held.Select(job => job.Signed.Job.Terms.Name).ToList(),
         }).ToList();
         var rows = documents.Select(one => (string[])
-            [one.Study, one.Verdict, one.Author, ApprovalPage.Clean(one.Dataset), one.Snapshot,
-                $"{one.Ends:yyyy-MM-dd}", string.Join(", ", one.WaitingJobs)]);
+            [one.Study, one.Verdict, one.Author, Passage.Clean(one.Dataset), one.Snapshot,
+                $"{one.Ends:yyyy-MM-dd}",
+                string.Join(", ", one.WaitingJobs.Concat(one.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
-            : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "SNAPSHOT", "ENDS", "JOBS THAT WAIT FOR YOU"], rows));
+            : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+
+        static string NameResult(string job) => $"the result of {job}";
     }
 
     /// <summary><c>study show --config</c>.</summary>
-    /// <param name="job">Shows this job's settings instead of the page.</param>
+    /// <param name="job">Shows this job and its result instead of the page.</param>
     public void Show(string config, string study, string? job, bool isJson)
     {
         var review = Open(config, officer: "").Review(study);
@@ -141,8 +173,43 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             return;
         }
         var text = review.FindText(job);
-        terminal.Answer(isJson, new { Study = study, Job = job, Text = text },
-            ApprovalPage.CleanLines(text));
+        var kept = new KeptResults(review.Node.Data);
+        var result = kept.Find($"{study}.{job}");
+        var failure = kept.FindFailure($"{study}.{job}");
+        var isHeld = review.Held.Any(held => held.Name == $"{study}.{job}");
+        var document = new
+        {
+            Study = study,
+            Job = job,
+            Text = text,
+            Result = result is null ? null : JsonNode.Parse(result.ToBytes()),
+            Failure = failure,
+            WaitsForRelease = isHeld,
+        };
+        terminal.Answer(isJson, document, () =>
+        {
+            terminal.OutputText.WriteLine(ApprovalPage.Describe(review, review.Read(job)));
+            if (review.Book.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
+                terminal.OutputText.WriteLine(
+                    "\nThis job is outdated. It has read patients that you have since replaced.");
+            if (failure is not null)
+                terminal.OutputText.WriteLine($"\nA sum has ended the job. {Passage.Clean(failure)}");
+            if (result is not null)
+                PrintResult(result, kept.Locate($"{study}.{job}"));
+            if (isHeld)
+                terminal.OutputText.WriteLine(
+                    $"\nThis waits for you. To let it go: fedactors study release {study} --config {config} --job "
+                        + $"{job}");
+        });
+    }
+
+    private void PrintResult(JobResult result, string file)
+    {
+        terminal.OutputText.WriteLine("\nIts result");
+        PaperText.Print(terminal.Output, result);
+        foreach (var warning in result.Warnings)
+            terminal.OutputText.WriteLine(Passage.Clean($"{warning}"));
+        terminal.OutputText.WriteLine($"The researchers get all of {file}. The console shows it as a report.");
     }
 
     private CommandWithExample CreateRefusal(string verb, string description)
@@ -160,6 +227,13 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             if (parsed.GetValue(job) is { } name)
             {
                 DecideJob(parsed, name, isApproved: false, RequireText(parsed, reason));
+                return;
+            }
+            if (verb == "refuse" && Open(parsed).RefuseAmendment(study, RequireText(parsed, reason)))
+            {
+                terminal.Answer(parsed.GetValue(json),
+                    new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
+                    $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
                 return;
             }
             var verdict = Open(parsed).Refuse(study, RequireText(parsed, reason));
@@ -189,21 +263,19 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var warnings = Warn(review);
         var waiting = ListWaiting(review);
         terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
-        if (review.Study.Decisions is [.., StudyEvent.StudyApproved { UnplannedJobs: > 0 } before, _]
-            && before.Snapshot != approval.Snapshot)
-            terminal.Notes(["The study has a new snapshot, so the allowance of unplanned jobs has ended."]);
-        var text = review.Candidate is { } taken
-            ? $"Study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. Its snapshot has {approval.Patients:#,0} "
-                + $"patients. Opted out: {taken.OptedOut:#,0}."
-            : $"Study {name} is approved, and keeps its snapshot. "
-                + $"Unplanned jobs allowed: {approval.UnplannedJobs}.";
+        var text = $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. "
+            + $"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.";
+        if (review.Candidate is { } taken)
+            text += $" Opted out: {taken.OptedOut:#,0}.";
         var document = new
         {
             Study = name,
             Verdict = EnumText.Of(review.Verdict),
             Snapshot = $"{approval.Snapshot}",
             approval.Patients,
-            approval.UnplannedJobs,
+            review.Plan.Version,
+            SnapshotNumber = approval.Number,
+            JobsLeft = review.Study.CountJobsLeft(),
             WaitingJobs = waiting,
             Warnings = warnings,
         };
@@ -212,23 +284,20 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     private List<string> Warn(StudyReview review)
     {
-        var warnings = review.ListWarnings().Select(ApprovalPage.Clean).ToList();
+        var warnings = review.ListWarnings().Select(Passage.Clean).ToList();
         terminal.Warn(warnings);
         return warnings;
     }
 
     private static List<string> ListWaiting(StudyReview review) =>
-        [.. review.Waiting.Select(job => review.Read(job).Job.ShortName)];
+        [.. review.Waiting.Select(job => job.Signed.Job.Terms.Name)];
 
-    private DataOfficer Open(ParseResult parsed, string? seenKeys = null) =>
-        Open(parsed.GetValue(_config)!, RequireText(parsed, _officer), seenKeys);
+    private DataOfficer Open(ParseResult parsed) => Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
 
-    private DataOfficer Open(string config, string officer, string? seenKeys = null) =>
-        new(HospitalNode.Read(config), officer, terminal.Clock)
-        {
-            Log = text => terminal.Notes([text]),
-            SeenKeys = seenKeys,
-        };
+    private DataOfficer Open(string config, string officer) =>
+        new(HospitalNode.Read(config), officer, terminal.Clock) { Log = Note };
+
+    private void Note(string text) => terminal.Notes([text]);
 
     private static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(

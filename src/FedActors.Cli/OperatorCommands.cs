@@ -112,6 +112,7 @@ internal static class OperatorCommands
             PaperText.PrintTables(terminal.Output, result);
         terminal.Warn(result.Warnings);
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
+        document["outdated"] = result.Warnings.Any(warning => warning.Code == StudyFaults.ResultOutdated.Code());
         terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
         return (int)ExitCode.Done;
     }

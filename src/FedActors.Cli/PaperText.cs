@@ -9,18 +9,23 @@ namespace FedActors.Cli;
 /// <summary>Prints the tables of a result.</summary>
 internal static class PaperText
 {
-    public static void Print(IAnsiConsole console, JobResult result)
+    /// <inheritdoc cref="PrintTables" path="/param"/>
+    public static void Print(IAnsiConsole console, JobResult result, bool explains = false)
     {
-        var used = result.Patients is { } counts ? $"{ResultText.Count(counts.Used)} patients" : "Patients";
+        var used = ResultText.Capital(ResultText.NamePatients(result));
         console.WriteLine($"{used} of {ResultText.Plural(result.CountHospitals(), "hospital")}");
         if (result.Formula is { } formula)
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(PeerText.Safe($"Left out: {ResultText.Count(patients)} ({reason})"));
-        PrintTables(console, result);
+        PrintTables(console, result, explains);
+        if (result.Privacy.Epsilon is { } epsilon)
+            console.WriteLine(
+                $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");
     }
 
-    public static void PrintTables(IAnsiConsole console, JobResult result)
+    /// <param name="explains">Whether to say how to read each table, as the report does.</param>
+    public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false)
     {
         foreach (var table in PaperTables.List(result))
         {
@@ -32,6 +37,8 @@ internal static class PaperText
             console.WriteLine();
             console.WriteLine(table.Title);
             console.Write(printed);
+            if (explains && table.Note.Length > 0)
+                console.WriteLine(PeerText.Safe(table.Note));
         }
     }
 }

@@ -23,10 +23,10 @@ internal static class PrivacyPlanCommand
         var question = new JobQuestion();
         var command = new CommandWithExample(
             "plan",
-            "Shows a job's privacy guarantee and its cost: the noise, epsilon after each part of the training, the "
-                + "ratio of signal to noise, and the effect of dropouts.",
-            "fedactors privacy plan samples/heart-disease/job.conf --data DIR --set job.privacy.mode=patient-local "
-                + "--set job.privacy.epsilon=1") { job, question.Data, question.Set };
+            "Shows a job's privacy guarantee and its cost: whether the patients suffice, the noise, and the effect "
+                + "of dropouts.",
+            "fedactors privacy plan samples/breast-tumour/job.conf --set job.privacy.epsilon=1")
+        { job, question.Data, question.Set };
         command.SetAction((parsed, cancel) =>
         {
             var file = parsed.GetValue(job)!;
@@ -37,9 +37,9 @@ internal static class PrivacyPlanCommand
                 throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
-                    "Set a mode and an epsilon, for example --set job.privacy.mode=patient-local --set "
+                    "Set a mode and an epsilon, for example --set job.privacy.mode=patient-distributed --set "
                         + "job.privacy.epsilon=2."));
-            var forecast = PrivacyForecast.Of(plan, size);
+            var forecast = PrivacyForecast.Of(plan, size) with { Need = sized.Need };
             terminal.Answer(parsed.GetValue(json), Document(plan, size, forecast),
                 () => Print(terminal.OutputText, plan, size, forecast));
             return Task.FromResult((int)ExitCode.Done);
@@ -47,8 +47,7 @@ internal static class PrivacyPlanCommand
         return command;
     }
 
-    // The forecast is that of the first step with noise.
-    private static StepNoise FindNoise(AnalysisRun plan) => plan.Limits.Noise[0];
+    private static StepNoise FindNoise(AnalysisRun plan) => plan.Limits.MainNoise!;
 
     private static string UnitOf(AnalysisRun plan) => plan.Job.Privacy.Mode == PrivacyMode.Hospital
         ? "a whole hospital"
@@ -66,7 +65,8 @@ internal static class PrivacyPlanCommand
         ["delta"] = forecast.Enforced.Delta,
         ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
         ["rounds"] = FindNoise(plan).Rounds,
-        ["releases"] = FindNoise(plan).Releases,
+        ["releases"] = FindNoise(plan).Budget.Releases,
+        ["mostSums"] = plan.Limits.MostRounds,
         ["stepsPerRound"] = FindNoise(plan).SumsPerRound,
         ["epsilonAfter"] = new JsonArray([.. forecast.Course.Select(point =>
             new JsonObject { ["rounds"] = point.Rounds, ["epsilon"] = point.Epsilon })]),
@@ -74,6 +74,10 @@ internal static class PrivacyPlanCommand
         ["patients"] = size?.Patients,
         ["parameters"] = size?.Parameters,
         ["signalToNoise"] = forecast.SignalToNoise,
+        ["patientsSuffice"] = forecast.Sufficiency is { } verdict ? Names.Of(verdict) : null,
+        ["patientsNeeded"] = forecast.Supply?.Enough ?? (long?)forecast.Need?.Patients,
+        ["eventsNeeded"] = (long?)forecast.Need?.Events,
+        ["verdict"] = forecast.Verdict,
         ["dropouts"] = new JsonArray([.. forecast.Dropouts.Select(dropout => new JsonObject
         {
             ["share"] = dropout.Share, ["hospitals"] = dropout.Hospitals, ["signalToNoise"] = dropout.SignalToNoise,
@@ -91,8 +95,10 @@ internal static class PrivacyPlanCommand
 
         Line("job",
             $"{plan.Job.Name}, {Plural(FindNoise(plan).Rounds, "round")} and "
-                + $"{FindNoise(plan).Releases - FindNoise(plan).Rounds} spare, "
+                + $"{plan.Outline.SpareReleases} spare, "
                 + $"{Plural(FindNoise(plan).SumsPerRound, "noisy sum")} each");
+        if (plan.Limits.MostRounds - FindNoise(plan).Rounds is > 0 and var others)
+            Line("other sums", $"at most {others}, within the same epsilon");
         Line("mode", Names.Of(plan.Job.Privacy.Mode));
         Line("protects", $"{UnitOf(plan)}, added or removed");
         Line("noise",
@@ -117,9 +123,13 @@ internal static class PrivacyPlanCommand
                             ? $"; allowing so few needs {Text(more)} times the noise"
                             : ""));
         }
-        else
+        else if (forecast.Need is null)
             Line("signal to noise", "unknown, because the job's data are not there");
         output.WriteLine();
+        if (forecast.Verdict is { } verdict)
+            output.WriteLine(verdict);
+        foreach (var sentence in plan.Limits.Trusted)
+            output.WriteLine(sentence);
         output.WriteLine("The clip is the most that one patient or hospital can add to a sum. Spare rounds pay for "
             + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
         output.WriteLine(forecast.Meaning(plan.Job.Privacy.Mode));

@@ -30,11 +30,13 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     public Command CreateStudies()
     {
         var officer = new OfficerCommands(terminal, json);
+        var study = new StudyCommands(terminal, json);
         return new Command("study", "A researcher proposes a study. Each hospital's data officer decides about it.")
         {
-            CreatePropose(), CreateList(officer), CreateShow(officer),
-            officer.CreateApprove(), officer.CreateRefuse(), officer.CreateWithdraw(), officer.CreateRenew(),
-            officer.CreateClose(),
+            study.CreateDossier(), study.CreatePropose(), study.CreateAmend(), study.CreateRetract(), study.CreateRun(),
+            CreateList(officer), CreateShow(officer),
+            officer.CreateApprove(), officer.CreateRefuse(), officer.CreateRelease(), officer.CreateWithdraw(),
+            officer.CreateRenew(), officer.CreateClose(),
         };
     }
 
@@ -68,23 +70,36 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             var researcher = new Researcher(endpoint, terminal.ToProgress());
             var submitted = await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancel);
             var job = submitted.Document.Job;
-            try
+            return await WaitAsync(job, FetchAsync());
+
+            async Task<int> FetchAsync()
             {
                 await researcher.AwaitAsync(submitted.Document, cancel);
+                return await OperatorCommands.ExportAsync(
+                    endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
             }
-            catch (OperationCanceledException)
-            {
-                throw new FaultException(new Fault(CommandLineFaults.Interrupted,
-                    $"The command was interrupted. Job '{job}' goes on at the hub.", "",
-                    "Run the same command again to get its result, or end the job with 'job abort'."));
-            }
-            return await OperatorCommands.ExportAsync(endpoint, job, folder, terminal, parsed.GetValue(json), cancel);
         });
         return command;
     }
 
-    // A command with the words of the hub's palette.
-    private static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
+    /// <summary>Waits for work that the hub continues after Ctrl+C, and says so then.</summary>
+    /// <param name="name">The job, or the study with its planned jobs.</param>
+    public static async Task<T> WaitAsync<T>(string name, Task<T> work)
+    {
+        try
+        {
+            return await work;
+        }
+        catch (OperationCanceledException)
+        {
+            throw new FaultException(new Fault(CommandLineFaults.Interrupted,
+                $"The command was interrupted. '{name}' goes on at the hub.", "",
+                "Repeat the command to get the result. 'fedactors job abort' ends a job."));
+        }
+    }
+
+    /// <summary>A command with the words of the hub's palette.</summary>
+    public static CommandWithExample Begin<TRequest>(params Symbol[] symbols)
     {
         var known = OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest));
         var command = new CommandWithExample(known.Name, known.Description, $"fedactors {known.Example}");
@@ -120,20 +135,6 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         return command;
     }
 
-    private CommandWithExample CreatePropose()
-    {
-        var file = new Argument<string>("STUDY.conf") { Description = "The study's HOCON file. See hocon/study.conf." };
-        var command = Begin<OperatorRequest.ProposeStudy>(file);
-        var hub = new HubOptions(command);
-        command.SetAction(async (parsed, cancel) =>
-        {
-            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var request = new Researcher(endpoint, terminal.ToProgress()).SignStudy(parsed.GetValue(file)!);
-            return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
-        });
-        return command;
-    }
-
     private CommandWithExample CreateList(OfficerCommands officer)
     {
         var command = Begin<OperatorRequest.ListStudies>(_config);
@@ -155,7 +156,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateShow(OfficerCommands officer)
     {
         var name = new Argument<string>("NAME") { Description = "The study's name." };
-        var job = Optional<string?>("--job", "NAME", "With --config: shows this job's signed settings.");
+        var job = Optional<string?>("--job", "NAME", "With --config: shows this job, and its result.");
         var command = Begin<OperatorRequest.ShowStudy>(name, _config, job);
         command.Description += " With --config: the page for the data officer.";
         var hub = new HubOptions(command);

@@ -18,13 +18,17 @@ internal static class SimulateCommand
 {
     public static Command Create(Terminal terminal, Simulate simulate, Option<bool> json)
     {
-        var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
+        var job = new Argument<string>("JOB.conf")
+        {
+            Description = "The job's HOCON file. Or a study file: each planned job then gets a folder of its own.",
+        };
+        var study = Optional<string?>("--study", "STUDY.conf", "Gives the job this study's variables and populations.");
         var data = DataFolder();
         var output = Optional<string?>("--out", "DIR", "The folder for results. Default: out/<job name>.");
         var seed = Optional<long?>("--seed", "N", "Seed of the random choice of hospitals, batches and first weights.");
         var rounds = Optional<long?>("--rounds", "N", "Number of training rounds.");
         var set = SetKey();
-        var fresh = Switch("--fresh", "Start over and replace an earlier run.");
+        var fresh = Switch("--fresh", "Start over: replace an earlier run, and start new privacy ledgers.");
         var only = Switch("--no-comparison",
             "Train only the federated model, and no models of single hospitals or of pooled data.");
         var folds = Optional<int?>("--folds", "K",
@@ -39,7 +43,7 @@ internal static class SimulateCommand
                 + "hospital alone and a model of all data pooled.",
             "fedactors simulate samples/breast-tumour/job.conf --rounds 20 --set job.training.learning-rate=0.3")
         {
-            job, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep,
+            job, study, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -51,9 +55,18 @@ internal static class SimulateCommand
                 parsed.GetValue(fresh))
             {
                 Compares = !parsed.GetValue(only),
+                Study = parsed.GetValue(study) is { } vocabulary ? StudyFile.ReadWithoutJobs(vocabulary) : null,
             };
             var isJson = parsed.GetValue(json);
             var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
+            if (StudyFile.ListJobFiles(options.JobFile) is not null)
+            {
+                if (!runs.IsSingleRun || options.Study is not null)
+                    throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
+                        "command line", "Leave out --folds, --repeat, --sweep and --study."));
+                var outcomes = await SimulatedPaper.RunAsync(options, TrainAsync, terminal.ToProgress(), cancellation);
+                return StudyCommands.Report(outcomes, terminal, isJson);
+            }
             if (!runs.IsSingleRun)
             {
                 var result = await runs.RunAsync(

@@ -55,7 +55,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     public Cohort Divide(KeyedHoldout holdout, List<string>? notes = null)
     {
         var whole = Cohort.Of(Table, Own, holdout, Source.Where);
-        var declared = whole.Select(all => all, Dictionary);
+        var declared = whole.Select(all => all, whole.Table.Keep(Dictionary));
         notes?.AddRange(Advise(whole, declared));
         return declared;
     }

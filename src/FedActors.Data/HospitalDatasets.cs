@@ -64,7 +64,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         // A pattern also declares columns that the query does not return.
         if (PreparedTable.Missing(filter.Columns, snapshot.Table) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
-        var own = snapshot.HoldOut(run.Limits.HeldOut).Select(filter.Apply, snapshot.Table.Keep(columns));
+        var table = snapshot.Table.Keep(columns).AddVariables(run);
+        var own = snapshot.HoldOut(run.Limits.HeldOut).Select(filter.Apply, table);
         var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
         var trainer = trainers.Open(
             run, tables, training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source));

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
@@ -48,7 +49,8 @@ public static class JobColumns
             throw Refuse(target.Name, "type or values");
         return used;
 
-        DeclaredColumn Find(string column) => used.Require(column, "job.dictionary");
+        DeclaredColumn Find(string column) =>
+            (job.Limits.Variables.Contains(column) ? job.Job.Columns : used).Require(column, "job.dictionary");
     }
 
     private static FaultException Refuse(string column, string keys) => new(new Fault(JobFaults.DeclarationDiffers,

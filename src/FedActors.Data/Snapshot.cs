@@ -81,6 +81,22 @@ public sealed class Snapshot
         return _usual with { Train = train, Test = _all.Where(row => _places[row] < share) };
     }
 
+    /// <summary>Whether both have the same rows of the same patients, in each column that both have.</summary>
+    public bool HasSameRows(Snapshot other)
+    {
+        if (Table.Rows != other.Table.Rows || HasPatientIds != other.HasPatientIds
+            || HasPatientIds && !HasSameLots(other))
+            return false;
+        return Table.Columns.All(own => other.Table.Find(own.Name) is not { } theirs
+            || Enumerable.Range(0, Table.Rows).All(row => own.Text(row) == theirs.Text(row)));
+    }
+
+    /// <summary>Whether both hold out the same rows. Without patient ids, a new column can change that.</summary>
+    public bool HasSameHoldout(Snapshot other) =>
+        HasSameLots(other) && _usual.Test.Rows.Order().SequenceEqual(other._usual.Test.Rows.Order());
+
+    private bool HasSameLots(Snapshot other) => Table.Lots!.Value.SequenceEqual(other.Table.Lots!.Value);
+
     /// <summary>Reads what <see cref="Write"/> has written on this machine.</summary>
     /// <exception cref="InvalidDataException">Another version has written the bytes.</exception>
     internal static Snapshot Read(BinaryReader reader)

@@ -51,7 +51,7 @@ internal sealed class Encoder : IDisposable
     private readonly InferenceSession _session;
     private readonly RunOptions _run = new();
     private readonly string _input;
-    private readonly string _output;
+    private readonly string[] _outputs;
     private readonly bool _isChannelsLast;
     private readonly PixelScale _scale;
 
@@ -72,13 +72,13 @@ internal sealed class Encoder : IDisposable
         var model = File.ReadAllBytes(_path);
         Sha256 = Digest.Of(model);
         check(Sha256);
-        _scale = Sha256 == ResNet18 ? PixelScale.ResNet18 : PixelScale.Usual;
+        _scale = IsDefault ? PixelScale.ResNet18 : PixelScale.Usual;
         _scale = change?.Invoke(_scale) ?? _scale;
-        _session = Load(model);
+        _session = Load(IsDefault ? ResNetStages.Expose(model) : model);
         try
         {
             (_input, Channels, _isChannelsLast, Width, Height) = InputOf(size);
-            (_output, Numbers) = OutputOf();
+            (_outputs, Numbers) = IsDefault ? ([.. ResNetStages.Outputs], ResNetStages.Numbers) : OutputOf();
         }
         catch
         {
@@ -100,6 +100,8 @@ internal sealed class Encoder : IDisposable
 
     private int Channels { get; }
 
+    private bool IsDefault => Sha256 == ResNet18;
+
     /// <summary>Everything besides the image that the numbers depend on.</summary>
     public string Settings =>
         $"{Sha256} {Width}x{Height} mean {string.Join(',', _scale.Mean)} deviation "
@@ -109,8 +111,8 @@ internal sealed class Encoder : IDisposable
     /// <exception cref="InvalidDataException">The encoder's answer is not a list of finite numbers.</exception>
     public float[] Encode(Picture picture)
     {
-        using var answers = Run(picture, [_output]);
-        var numbers = answers[0].GetTensorDataAsSpan<float>().ToArray();
+        using var answers = Run(picture, _outputs);
+        var numbers = IsDefault ? ResNetStages.Summarise(answers) : answers[0].GetTensorDataAsSpan<float>().ToArray();
         return numbers.Length == Numbers && numbers.All(float.IsFinite)
             ? numbers
             : throw new InvalidDataException("the encoder returned no finite numbers");
@@ -171,7 +173,7 @@ internal sealed class Encoder : IDisposable
     }
 
     // The first output that is a list of numbers: its shape may be unknown until the encoder runs.
-    private (string Name, int Numbers) OutputOf()
+    private (string[] Names, int Numbers) OutputOf()
     {
         var names = _session.OutputMetadata.Where(output => output.Value.ElementType == typeof(float))
             .Select(output => output.Key).ToList();
@@ -182,7 +184,7 @@ internal sealed class Encoder : IDisposable
             {
                 var shape = answer.GetTensorTypeAndShape().Shape;
                 if (shape.Count(length => length != 1) == 1)
-                    return (name, (int)shape.Max());
+                    return ([name], (int)shape.Max());
             }
         }
         catch (OnnxRuntimeException e)

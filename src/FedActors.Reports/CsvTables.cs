@@ -16,6 +16,8 @@ public static partial class CsvTables
     {
         if (!result.Terms.IsEmpty)
             yield return TabulateTerms(result);
+        if (result.Effects is { } effects)
+            yield return TabulateTerms("effects", effects, hasRatios: false);
         foreach (var table in result.Tables)
             yield return table;
         if (result.Tests is { } tests)
@@ -58,10 +60,15 @@ public static partial class CsvTables
     {
         var hasRatios = result.Ratio is not null
             || (string?)result.Model?["kind"] is "logistic-regression" or "softmax" or "cox";
+        return TabulateTerms("terms", result.Terms, hasRatios);
+    }
+
+    private static ResultTable TabulateTerms(string name, ImmutableArray<JobResult.Term> terms, bool hasRatios)
+    {
         ImmutableArray<string> columns = ["name", "estimate", "standardError", "low", "high", "p"];
         if (hasRatios)
             columns = [.. columns, "ratio", "ratioLow", "ratioHigh"];
-        return new ResultTable("terms", columns, [.. result.Terms.Select(ToRow)]);
+        return new ResultTable(name, columns, [.. terms.Select(ToRow)]);
 
         ResultRow ToRow(JobResult.Term term)
         {

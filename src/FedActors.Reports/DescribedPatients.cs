@@ -2,7 +2,6 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Reports.Plots;
-using FedActors.Reports.Wording;
 
 namespace FedActors.Reports;
 
@@ -28,19 +27,4 @@ public sealed record DescribedPatients(JobResult Result, DataStory Story, bool I
     public IReadOnlyList<(double At, string Text)> SurvivalTimes => Shown.Survival is { } curve
         ? [.. Axis.Between("", 0, curve.Times[^1]).Ticks.Where(tick => tick.At > 0)]
         : [];
-
-    /// <summary>Sentences about the noise; empty if the counts are exact.</summary>
-    public string Noise
-    {
-        get
-        {
-            if (Result.Privacy.Epsilon is not { } epsilon)
-                return "";
-            var text = "Random noise was added to all counts, so no number is exact. The noise hides whether any one "
-                + $"patient is among the data (differential privacy, ε ≤ {ResultText.Bound(epsilon)}).";
-            if (Result.Privacy.SamplingRate is < 1 and var rate)
-                text += $" Only {ResultText.Choice(rate)} of the patients were drawn, so large counts are off by more.";
-            return text;
-        }
-    }
 }

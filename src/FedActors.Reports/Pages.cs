@@ -1,6 +1,5 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -31,6 +30,9 @@ public static class Pages
     /// <summary>The report of an analysis with a formula or a prediction.</summary>
     public static string Render(PaperView view) => Render<PaperReport>(view);
 
+    /// <summary>The report of a whole study.</summary>
+    public static string Render(StudyPaper view) => Render<StudyReport>(view);
+
     /// <summary>A figure as a file of SVG. Its colours are plain, because drawing programs know no CSS variables.
     /// </summary>
     public static string Render(Figure figure)
@@ -55,7 +57,8 @@ public static class Pages
     public static string Render(JobResult result) => result.Analysis switch
     {
         TrainKind.Key => Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None)),
-        DescribeKind.Key => Render(new DescribedPatients(result, DataStory.None, IsSimulation: false)),
+        _ when result.Description is not null =>
+            Render(new DescribedPatients(result, DataStory.None, IsSimulation: false)),
         _ => Render(new PaperView(result, DataStory.None)),
     };
 

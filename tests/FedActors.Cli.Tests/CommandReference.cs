@@ -29,10 +29,11 @@ internal static class CommandReference
         List<string> lines = [Introduction.ReplaceLineEndings("\n"), .. common];
         foreach (var (name, command) in commands)
         {
-            string[] usage = [name, .. command.Arguments.Select(ShowUsage), .. command.Options.Select(ShowUsage)];
+            var options = command.Options.Where(option => !option.Hidden).ToList();
+            string[] usage = [name, .. command.Arguments.Select(ShowUsage), .. options.Select(ShowUsage)];
             lines.AddRange(["", $"## {name}", $"`{string.Join(' ', usage)}`", "", command.Description!]);
             lines.AddRange(command.Arguments.Select(Explain));
-            lines.AddRange(command.Options.Select(Explain).Except(common));
+            lines.AddRange(options.Select(Explain).Except(common));
         }
         return string.Join('\n', lines) + '\n';
     }

@@ -7,7 +7,7 @@ namespace FedActors.Cli.Tests;
 [Category("Slow")]
 public sealed class DescribeTests
 {
-    private const string Job = "samples/breast-tumour/job.conf";
+    private const string Job = "samples/breast-tumour/without-noise.conf";
 
     private string _folder = "";
 

@@ -143,7 +143,7 @@ public sealed class OperatorCommandsTests
             "job", "run", job, "--study", "study", "--identity", federation.Office.Researcher, "--out", folder);
 
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("Table 1"));
+        Assert.That(output, Does.Contain("The patients"));
         var statistics = JsonNode.Parse(File.ReadAllText(Path.Combine(folder, "result.json")))!["description"]!;
         Assert.That((int)statistics["hospitals"]!, Is.EqualTo(3));
         Assert.That((int)statistics["patients"]!, Is.EqualTo(24));

@@ -138,6 +138,9 @@ public sealed class ResultCommandsTests
 
         ChangeSignatures(file => file["evidence"]!["answers"]!.AsArray().RemoveAt(1));
 
+        // The report names each signer's snapshot.
+        AssertFails(Verify(_office), "FA-8212");
+        File.Delete(Path.Combine(_folder, "report.html"));
         AssertFails(Verify(_office), "FA-8215", "milan");
     }
 

@@ -9,7 +9,7 @@ namespace FedActors.EndToEnd.Tests;
 [Category("Slow")]
 public sealed class PrivacyRunTests
 {
-    private const string Job = "samples/breast-tumour/job.conf";
+    private const string Job = "samples/breast-tumour/without-noise.conf";
 
     private string _folder = "";
 
@@ -24,19 +24,19 @@ public sealed class PrivacyRunTests
     {
         string[] command =
             ["simulate", Job, "--out", Out, "--rounds", "3", "--set", "job.privacy.mode=patient-local", "--set",
-                "job.privacy.epsilon=4",
+                "job.privacy.epsilon=6",
             "--set", "job.privacy.delta=1e-5"];
         var (exit, output, error) = Fedactors.Run(command);
         Assert.That(exit, Is.Zero, error);
         Assert.That(output,
-            Does.Contain("patient-local, epsilon at most 4").And.Contain("epsilon 4 of 10").And.Contain(
+            Does.Contain("patient-local, epsilon at most 6").And.Contain("epsilon 6 of 10").And.Contain(
                 "added or removed"));
         var privacy = Summary().GetProperty("privacy");
         Assert.That(privacy.GetProperty("mode").GetString(), Is.EqualTo("patient-local"));
-        Assert.That(privacy.GetProperty("epsilon").GetDouble(), Is.InRange(3.99, 4));
-        Assert.That(privacy.GetProperty("epsilonPld").GetDouble(), Is.InRange(1, 4));
+        Assert.That(privacy.GetProperty("epsilon").GetDouble(), Is.InRange(5.99, 6));
+        Assert.That(privacy.GetProperty("epsilonPld").GetDouble(), Is.InRange(1, 6));
         Assert.That(privacy.GetProperty("byHospital").EnumerateArray()
-            .Select(one => one.GetProperty("epsilon").GetDouble()), Is.All.InRange(3.99, 4));
+            .Select(one => one.GetProperty("epsilon").GetDouble()), Is.All.InRange(5.99, 6));
         Assert.That(privacy.GetProperty("neighbours").GetString(),
             Is.EqualTo("all records of one patient, added or removed"));
         Assert.That(privacy.GetProperty("notCovered").EnumerateArray().Select(one => one.GetString()),
@@ -44,42 +44,18 @@ public sealed class PrivacyRunTests
         var rounds = File.ReadLines(Path.Combine(Out, "rounds.jsonl"))
             .Select(line => JsonDocument.Parse(line).RootElement).ToArray();
         Assert.That(rounds.Select(round => round.GetProperty("epsilon").GetDouble()),
-            Is.Ordered.And.All.InRange(0.1, 4));
+            Is.Ordered.And.All.InRange(0.1, 6));
         Assert.That(File.ReadAllText(Path.Combine(Out, "report.html")),
             Does.Contain("Neighbours").And.Contain("does not cover"));
 
-        Assert.That(Fedactors.Run([.. command, "--fresh"]).ExitCode, Is.Zero);
-        Refused([.. command, "--fresh"]);
+        Directory.Delete(Out, recursive: true);
+        Assert.That(Fedactors.Run(command).Output, Does.Match(@"epsilon [89]\.\d+ of 10"));
         foreach (var file in Directory.GetFiles(Out, "state.db*"))
             File.Delete(file);
         Refused(command);
         Directory.Delete(Out, recursive: true);
         Refused(command);
-    }
-
-    /// <summary>
-    /// Uses real patients, with noise shared inside secure sums. A job is charged in full before its first round, so
-    /// two rounds cost as much as all 80. One round is too few: a rerun would count as a retry under the same grant.
-    /// </summary>
-    [Test, Category("Slow")]
-    [Category(Needs.SharedData)]
-    public void Stroke_jobs_with_shared_noise_run_until_the_budget_is_spent_regardless_of_the_hubs_state()
-    {
-        string[] command =
-        [
-            "simulate", "samples/stroke/job.conf", "--data", SharedFolder.Path("data/ist"), "--out", Out,
-            "--set", "job.privacy.mode=patient-distributed", "--set", "job.privacy.epsilon=4", "--rounds", "2",
-        ];
-        foreach (var (spent, left) in new[] { (4, 6), (8, 2) })
-        {
-            var (exit, output, error) = Fedactors.Run([.. command, "--fresh"]);
-            Assert.That(exit, Is.Zero, error);
-            Assert.That(output, Does.Contain("Secure aggregation: on").And.Contain("patient-distributed, epsilon")
-                .And.Contain($"by each of the 5 hospitals: epsilon {spent} of 10").And.Contain($"{left} left"));
-        }
-        Refused([.. command, "--fresh"]);
-        Directory.Delete(Out, recursive: true);
-        Refused(command);
+        Assert.That(Fedactors.Run([.. command, "--fresh"]).Output, Does.Contain("epsilon 6 of 10"));
     }
 
     [TestCase("FA-6033", "local steps", "--set", "job.privacy.mode=patient-distributed", "--set",
@@ -120,7 +96,7 @@ public sealed class PrivacyRunTests
     {
         string[] command =
         [
-            "simulate", Job, "--out", Out, "--fresh", "--rounds", "2", "--set", "job.privacy.mode=patient-local",
+            "simulate", Job, "--out", Out, "--rounds", "2", "--set", "job.privacy.mode=patient-local",
             "--set", "job.privacy.epsilon=1",
         ];
         Assert.That(Fedactors.Run(command).ExitCode, Is.Zero);
@@ -135,6 +111,7 @@ public sealed class PrivacyRunTests
                 Damage(ledger);
         }
         var before = ledgers.Select(Read).ToArray();
+        Directory.Delete(Out, recursive: true);
 
         var (exit, _, error) = Fedactors.Run(command);
 
@@ -165,7 +142,7 @@ public sealed class PrivacyRunTests
     {
         var (exit, _, error) = Fedactors.Run(command);
         Assert.That(exit, Is.EqualTo(2), error);
-        Assert.That(error, Does.Contain("FA-6010").And.Contain("out.ledgers").And.Contain("give another --out"));
+        Assert.That(error, Does.Contain("FA-6010").And.Contain("out.ledgers").And.Contain("add --fresh"));
     }
 
     private string Out => Path.Combine(_folder, "out");

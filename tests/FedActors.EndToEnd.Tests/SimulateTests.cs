@@ -4,13 +4,13 @@ using System.Text.Json;
 
 namespace FedActors.EndToEnd.Tests;
 
-/// <summary>Runs the README's main job normally, and with kills, a full disk and bad input.</summary>
+/// <summary>Runs the biopsies without noise: normally, and with kills, a full disk and bad input.</summary>
 [Parallelizable(ParallelScope.All)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
 public sealed class SimulateTests
 {
-    private const string Job = "samples/breast-tumour/job.conf";
+    private const string Job = "samples/breast-tumour/without-noise.conf";
 
     private string _folder = "";
 
@@ -21,7 +21,7 @@ public sealed class SimulateTests
     public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public void The_main_job_writes_every_result_file_and_exits_with_code_0()
+    public void A_job_writes_every_result_file_and_exits_with_code_0()
     {
         var (exit, output, error) = Fedactors.Run("simulate", Job, "--out", Out());
 
@@ -39,6 +39,22 @@ public sealed class SimulateTests
             Is.EqualTo(.8374).Within(.0005));
         Assert.That(File.ReadAllLines(Path.Combine(Out(), "rounds.jsonl")), Has.Length.EqualTo(60));
         Assert.That(output + error, Does.Not.Contain("job simulation."), "the hub's log is not shown");
+    }
+
+    [Test]
+    public void The_main_job_has_all_three_layers_opens_without_a_warning_and_can_be_repeated()
+    {
+        string[] command = ["simulate", "samples/breast-tumour/job.conf", "--no-comparison", "--fresh", "--out", Out()];
+        Fedactors.Run(command);
+
+        var (exit, output, error) = Fedactors.Run(command);
+
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(error, Does.Not.Contain("warning"));
+        Assert.That(output, Does.Contain("Secure aggregation: on").And.Contain("patient-distributed, epsilon at most 2")
+            .And.Contain("epsilon 2 of 10"));
+        Assert.That(Summary().GetProperty("secureAggregation").GetProperty("toleratedDropouts").GetInt32(),
+            Is.EqualTo(1));
     }
 
     [Test]
@@ -155,7 +171,7 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void Other_strategies_learn_the_main_job([Values("fedadagrad", "fedprox")] string algorithm)
+    public void Other_strategies_learn_the_biopsies([Values("fedadagrad", "fedprox")] string algorithm)
     {
         var (exit, _, error) = Fedactors.RunHere(
             "simulate", Job, "--rounds", "20", "--set", $"job.training.algorithm={algorithm}", "--out", Out());

@@ -40,8 +40,10 @@ internal static class MadeUpSite
     public static Permit Allow(this MadeUpStudy study, SmallJob job, bool needsAll = false)
     {
         var run = job.Within(study.Permit.Study.Plan.Name).Open();
-        var signed = study.Permit.Job with { Job = run.Compiled, Outline = run.Outline, NeedsAll = needsAll };
-        return study.Permit with { Job = signed.SignedBy(study.Researcher) };
+        var plan = study.Permit.Study.Plan with { Dataset = run.Job.Settings.Dataset, Columns = ["*"], Jobs = [] };
+        var version = SignedStudy.Sign(study.Roster.Federation, plan, "ada", study.Researcher);
+        var signed = new SignedJob(version.Hash, run.Compiled, run.Outline, needsAll, "ada");
+        return study.Permit with { Study = version, Job = signed.SignedBy(study.Researcher) };
     }
 
     /// <summary>The trainer's task for a round with all hospitals of the study.</summary>

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Exchanges;
@@ -67,6 +70,24 @@ internal sealed class PlayedHub : IDisposable
         var answer = Ask(id, message);
         Assert.That(answer, Is.InstanceOf<T>(), $"{answer}");
         return (T)answer!;
+    }
+
+    /// <summary>Gives a hospital the policy <c>release = reviewed</c>. Returns its book.</summary>
+    public MemoryBook Review(int hospital)
+    {
+        var book = new MemoryBook();
+        var keys = MemberKey.List(Permit.Study.Plan, Study.Roster);
+        book.Add(new StudyEvent.StudyReceived(default, Permit.Study, Ids[hospital]) { Keys = keys });
+        book.Add(new StudyEvent.StudyApproved(default, Permit.Study.Plan.Name, "", Permit.Snapshot, 9) { Keys = keys });
+        book.Add(new StudyEvent.JobReceived(default, Next.Job, Permit.Job));
+        book.Add(new StudyEvent.JobDecided(default, Next.Job, "officer", IsApproved: true, ""));
+        var site = this[hospital].Site;
+        this[hospital].Site = site with
+        {
+            Privacy = CreatePrivacy(MadeUpSite.Lenient with { ReviewsResults = true }),
+            Studies = new SiteStudies(book, new StudyReader(Plans.OnlyTraining), TimeProvider.System),
+        };
+        return book;
     }
 
     public EpochProtocol.HelloWanted WantHello() =>
@@ -157,13 +178,12 @@ internal sealed class PlayedHub : IDisposable
     private HospitalSite CreateSite(HospitalId id)
     {
         var site = Study.CreateSite(hospital: id) with { FixedPermit = Permit };
-        if (!Permit.Job.Outline.HasNoise)
-            return site;
+        return Permit.Job.Outline.HasNoise ? site with { Privacy = CreatePrivacy(MadeUpSite.Lenient) } : site;
+    }
+
+    private static SitePrivacy CreatePrivacy(HospitalPolicy policy)
+    {
         var ledger = PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch);
-        return site with
-        {
-            Privacy = new SitePrivacy(
-                MadeUpSite.Lenient, ledger, null, SecureRandomSource.Instance, TimeProvider.System),
-        };
+        return new SitePrivacy(policy, ledger, null, SecureRandomSource.Instance, TimeProvider.System);
     }
 }

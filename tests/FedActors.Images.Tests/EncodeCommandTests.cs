@@ -249,7 +249,7 @@ public sealed class EncodeCommandTests
     public void The_default_encoder_is_the_ResNet_18_that_policies_allow()
     {
         using var encoder = new Encoder(null, sha256 => Assert.That(sha256, Is.EqualTo(Encoder.ResNet18)));
-        Assert.That((encoder.Width, encoder.Height, encoder.Numbers), Is.EqualTo((224, 224, 512)));
+        Assert.That((encoder.Width, encoder.Height, encoder.Numbers), Is.EqualTo((224, 224, 960)));
         var defaults = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "policy.conf"));
         Assert.That(defaults, Does.Contain($"allowed-encoders = [{Encoder.ResNet18}]"));
     }

@@ -212,7 +212,7 @@ public sealed class BackupTests : StudyFixture
     {
         await Federation.Study.ProposeAndWaitAsync();
         var file = Federation.WriteJob(job);
-        Federation.Study.ApproveTraining(file);
+        Federation.Study.ApproveAhead(file);
         return file;
     }
 

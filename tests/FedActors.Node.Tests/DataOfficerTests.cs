@@ -9,6 +9,7 @@ using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Node.Tests;
@@ -114,12 +115,39 @@ public sealed class DataOfficerTests : IDisposable
 
     [TestCase(100, 3)]
     [TestCase(125, 0)]
-    public void The_allowance_of_unplanned_jobs_ends_when_the_snapshot_changes(int patients, int allowed)
+    public void Exploring_stops_when_the_snapshot_changes_until_the_next_approval(int patients, int allowed)
     {
-        Officer.Approve("trial", unplannedJobs: 3);
+        Receive("trial", plan => plan with { Version = 2, Reason = "More.", Explore = new(["describe"], 3) });
+        Officer.Approve("trial");
         WritePatients(patients);
 
-        Assert.That(Officer.Renew("trial").Study.Approval!.UnplannedJobs, Is.EqualTo(allowed));
+        Assert.That(Officer.Renew("trial").Study.CountJobsLeft(), Is.EqualTo(allowed));
+        Assert.That(Officer.Approve("trial").Study.CountJobsLeft(), Is.EqualTo(3));
+    }
+
+    [TestCase(100, 1)]
+    [TestCase(125, 2)]
+    public void A_new_column_gives_a_new_snapshot_number_only_if_the_patients_differ(int patients, int number)
+    {
+        Receive("second", plan => plan with { Columns = ["x"] });
+        Officer.Approve("second");
+        WritePatients(patients);
+        Receive("second", plan => plan with { Version = 2, Reason = "We forgot y.", Columns = ["x", "y"] });
+
+        var page = $"{ApprovalPage.Write(Officer.Review("second"))}";
+
+        Assert.That(page, Does.Contain("We forgot y.").And.Contain("New columns").And.Not.Contain("Legal basis"));
+        Assert.That(Officer.Approve("second").Study.Snapshot.Number, Is.EqualTo(number));
+    }
+
+    [Test]
+    public void Nothing_is_approved_if_a_newer_version_has_arrived_since_the_officer_read_the_page()
+    {
+        Receive("trial", plan => plan with { Version = 2, Reason = "More." });
+
+        var refusal = FindRefusal(() => new DataOfficer(Node, "Dr. Ode", _clock) { SeenVersion = 1 }.Approve("trial"));
+
+        Assert.That(refusal, Is.EqualTo(HospitalFaults.DecisionImpossible));
     }
 
     [Test]
@@ -174,7 +202,7 @@ public sealed class DataOfficerTests : IDisposable
         var job =
             MadeUpStudy.Wrap(Compile("trial", "job", ""), first.Signed.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "trial.job", job));
-        Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot, default, IsAllowance: false));
+        Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot));
         Officer.Refuse("trial", "It is over.");
         WritePatients(patients);
         Receive("second");
@@ -274,7 +302,7 @@ public sealed class DataOfficerTests : IDisposable
         File.Delete(Snapshots.Single());
 
         Assert.That($"{ApprovalPage.Write(Officer.Review("long"))}",
-            Does.Contain("FA-2074").And.Not.Contain("a copy of 100"));
+            Does.Contain("FA-2074").And.Not.Contain("A copy of 100"));
         Assert.That(Fedactors.RunHere("study", "list", "--config", In("node.conf")).Output, Does.Contain("MISSING"));
     }
 
@@ -330,11 +358,10 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
-            "Study second: pending", "Who asks", "Why", "Which patients and columns", "What leaves the hospital",
-            "Settings of job old (planned)", "Who can read it", "Privacy budget", "Remaining risks",
-            "How to decide, and how to stop",
+            "Study second, version 1: pending", "The decision", "The data", "The planned jobs", "Other jobs",
+            "Who can read what", "Remaining risks", "How to decide, and how to stop",
         ]));
-        Assert.That(lines, Has.One.Contains("those with x >= 8").And.One.Contains("today 100 patients"));
+        Assert.That(lines, Has.One.Contains("“x” >= 8").And.One.Contains("Today's 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
     }
 
@@ -348,22 +375,6 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(lines, Has.One.Contains("will refuse job job. FA-6044").And.None.Contains("No row leaves"));
     }
 
-    [TestCase("inputs.x.centre = -3", "inputs [{column = x, centre = -3, scale = 4}]")]
-    [TestCase("inputs.x.centre = 0", "inputs [{column = x, centre = 0, scale = 4}]")]
-    [TestCase("seed = 9", "seed 9")]
-    [TestCase("cohort.require = [paris]", "cohort.require [paris]")]
-    [TestCase("secure-aggregation.phase-deadline = 2m", "secure-aggregation.phase-deadline 120s")]
-    [TestCase("privacy { mode = patient-local, epsilon = 1, clip = 1 }", "privacy.clip 1")]
-    [TestCase("training.learning-rate = 10", "training.learning-rate 10")]
-    [TestCase("evaluation.held-out = 0", "evaluation.held-out 0")]
-    [TestCase("model { kind = mlp, hidden = [40, 3] }", "model.hidden [40, 3]")]
-    public void The_page_lists_each_setting_that_differs_from_its_default(string keys, string row)
-    {
-        var lines = ShowJob("second", $"{keys}, minimum-count = 5").Split('\n').Select(ApprovalPage.Clean);
-
-        Assert.That(lines, Has.One.EqualTo($"    {row}").And.None.Contains("minimum-count"));
-    }
-
     [Test]
     public void The_page_of_a_job_that_sets_nothing_lists_only_what_a_job_must_say()
     {
@@ -373,9 +384,10 @@ public sealed class DataOfficerTests : IDisposable
             """;
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(JobFile.Of(text, "j", []), plan).Job] });
 
-        var settings = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Settings);
+        var facts = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
 
-        Assert.That(settings.Select(setting => setting.Key), Is.EqualTo((string[])["analysis", "formula", "times"]));
+        Assert.That(facts.Single(fact => fact.Name == "job").Text,
+            Is.EqualTo("Compares survival. Formula: Surv(“x”, “y”) explained by 1. Times: [5]."));
     }
 
     [Test]
@@ -390,7 +402,10 @@ public sealed class DataOfficerTests : IDisposable
         var review = upgraded.Renew("second");
 
         Assert.That(review.Study.Approval!.UnknownJobs, Is.EqualTo((string[])["new"]));
-        Assert.That(review.IsPlanned(review.Planned.Single()), Is.False);
+        var job = MadeUpStudy.Wrap(review.Plan.Jobs[0], review.Asked.Hash, "rita") with { Signature = Unchecked };
+        Add(new StudyEvent.JobReceived(Now, "second.new", job));
+        var known = upgraded.Glance("second");
+        Assert.That(new JobStanding(known.Reader, known.Study, known.Study.Jobs[0], null).IsPlanned, Is.False);
     }
 
     [Test]
@@ -400,12 +415,12 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = ShowJob("second", $"analysis = describe, where = \"x>=2{gap}&x<9\"");
 
-        Assert.That(page, Does.Contain("those with x >= 2 & x < 9."));
+        Assert.That(page, Does.Contain("“x” >= 2 and “x” < 9."));
     }
 
     [Test]
     public void A_job_file_is_shown_without_marks_that_reorder_it_or_blanks_that_push_it_away() => Assert.That(
-        ApprovalPage.CleanLines("job {\n\n\u00a0\n  a = \u202eb\u00a0\u2003\u200b c\n}"),
+        Passage.CleanLines("job {\n\n\u00a0\n  a = \u202eb\u00a0\u2003\u200b c\n}"),
         Is.EqualTo("job {\n  a = b c\n}"));
 
     private string ShowJob(string study, string keys)
@@ -439,7 +454,7 @@ public sealed class DataOfficerTests : IDisposable
         var plan = PaperStudy.Plan("ward", [.. hospitals]) with { Name = name, Ends = new DateOnly(2027, 12, 31) };
         var study = new SignedStudy(
             default, change?.Invoke(plan) ?? plan, plan.People[0], Unchecked);
-        Add(new StudyEvent.StudyReceived(Now, study));
+        Add(new StudyEvent.StudyReceived(Now, study, hospitals[0]));
     }
 
     private void Add(StudyEvent @event) => new StudyBookFile(Node.Data).Write(_ => @event);

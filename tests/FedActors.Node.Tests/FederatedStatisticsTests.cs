@@ -227,15 +227,12 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var statistics = Described("small");
-        // The noise of a count has a deviation of about 4. A total adds the noise of 6 to 70 counts.
-        Assert.That(statistics.Records, Is.EqualTo(3 * Patients).Within(300));
-        // The numbers 0 to 9 count as the middles of their groups: 0.5 to 9.5.
-        Assert.That(statistics.Columns.Single(column => column.Column == "x").Mean, Is.EqualTo(5).Within(1.2));
-        var sex = statistics.Columns.Single(column => column.Column == "sex").Words;
-        Assert.That(sex.Select(word => word.Word), Is.EqualTo(new[] { "f", "m" }));
-        Assert.That(sex.Select(word => word.Patients), Is.EqualTo(new[] { 900, 900 }).Within(60));
-        Assert.That(sex[0].ByTarget, Is.EqualTo(new[] { 600, 300 }).Within(60));
+        var result = _federation.ReadResult("small")!;
+        // The limits are more than six deviations of the noise.
+        Assert.That(result.Patients!.Used, Is.EqualTo(3 * Patients).Within(60));
+        var rows = result.FindTable("patients")!.Rows;
+        Assert.That(rows.Single(row => row.Labels is ["x", "", "mean"]).Values[0], Is.EqualTo(4.5).Within(0.5));
+        Assert.That(rows.Single(row => row.Labels is ["sex", "f", "share"]).Values[0], Is.EqualTo(0.5).Within(0.03));
         foreach (var hospital in SmallFederation.Hospitals)
             Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(3.8, 4));
 

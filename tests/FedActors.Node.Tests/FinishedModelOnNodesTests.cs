@@ -12,9 +12,8 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
     public async Task Hospitals_test_their_model_and_refuse_its_weights_with_another_scale()
     {
         await StartAsync();
-        Propose("fit", "training.algorithm = newton");
-        foreach (var hospital in SmallFederation.Hospitals)
-            Decide(hospital, "approve trial --unplanned-jobs 2");
+        Propose("fit", "training.algorithm = newton", study: "explore { analyses = [validate], jobs = 2 }");
+        ApproveEverywhere();
         Research($"job run {In("fit.conf")} --study trial --out {In("fit")}");
         var trained = ReadResult("fit");
 

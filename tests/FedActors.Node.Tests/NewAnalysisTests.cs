@@ -54,13 +54,13 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var job = await RunAsync("new");
 
         Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
-        Assert.That(page, Does.Contain("runs the analysis counts-above").And.Match(@"threshold +8"));
+        Assert.That(page, Does.Contain("Runs the analysis counts-above. Threshold: 8."));
         var result = (await new OpenStudy(_federation.Office, "trial").FetchResultAsync("new"))!;
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
         Assert.That(result.FindTable("counts")!.Rows.Select(row => row.Values[0]),
             Is.EqualTo((double[])[1200, 300]).Within(50));
         var report = PageText.Read(Pages.Render(new PaperView(result, DataStory.None)));
-        Assert.That(report, Does.Contain("Counts").And.Contain("high").And.Contain("an epsilon of 2"));
+        Assert.That(report, Does.Contain("Counts").And.Contain("high").And.Contain("with ε = 2."));
         Assert.That(report, Does.Not.Contain("No noise"));
         foreach (var hospital in SmallFederation.Hospitals)
             Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(1.8, 2), hospital);

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Actor;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
@@ -164,10 +163,13 @@ public sealed class NewKeyTests : StudyFixture
     // Runs the command that the page prints.
     private void ApproveNewKeys(string hospital)
     {
-        var page = Decide(hospital, "show trial").Deserialize<ApprovalPage>(JsonSerializerOptions.Web)!;
-        Assert.That(page.Verdict, Is.EqualTo("pending"));
-        Assert.That(page.Sections[0].Paragraphs, Has.One.Contains("has got a new key"));
-        Ask(page.Sections[^1].Paragraphs[0].Trim()["fedactors ".Length..]);
+        var page = Decide(hospital, "show trial");
+        var paragraphs = page["sections"]!.AsArray().SelectMany(section => section!["paragraphs"]!.AsArray())
+            .Select(paragraph => $"{paragraph}").ToList();
+        Assert.That($"{page["verdict"]}", Is.EqualTo("pending"));
+        Assert.That(paragraphs, Has.One.Contains("has got a new key"));
+        var command = paragraphs.First(text => text.StartsWith("fedactors study approve", StringComparison.Ordinal));
+        Ask(command["fedactors ".Length..]);
     }
 
     private static string ListAnswersAs(string identity) => string.Join(' ',

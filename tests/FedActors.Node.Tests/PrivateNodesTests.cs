@@ -38,7 +38,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
         {
             var ledger = _federation.LedgerOf(hospital);
-            Assert.That(ledger.Grants.Single().Charged, Is.EqualTo(3), "one charge a round");
+            var grant = ledger.Grants.Single();
+            Assert.That(grant.Charged, Is.InRange(3, grant.Terms.Releases - 1), "each sum is charged, but no reserve");
             Assert.That(ledger.Spent.Epsilon, Is.InRange(1.9, 2));
         }
     }
@@ -156,7 +157,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     public async Task A_ledger_that_was_restored_between_two_jobs_is_refused_until_it_is_reconciled_by_a_new_hub_as_well(
         [Values] bool isStateDeleted)
     {
-        const string Cheap = "privacy { mode = patient-local, epsilon = 1 }";
+        const string Cheap = "privacy { mode = patient-local, epsilon = 1, evaluation-share = 0 }";
         _federation.WriteJob("first", Cheap);
         var hub = await _federation.StartHubWith("first");
         foreach (var hospital in SmallFederation.Hospitals)

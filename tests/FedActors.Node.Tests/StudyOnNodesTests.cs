@@ -56,6 +56,76 @@ public sealed class StudyOnNodesTests : StudyFixture
     }
 
     [Test]
+    public async Task An_amendment_takes_one_decision_a_narrower_one_none_and_a_retraction_ends_the_study()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe", study: "explore { analyses = [describe], jobs = 5 }");
+        ApproveEverywhere();
+        var job = Federation.WriteJob("older", "analysis = describe, population = all");
+
+        Amend("populations.all.where = \"x >= 0\"");
+        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+        ApproveEverywhere();
+        Research($"job run {job} --study trial --out {In("older")}");
+
+        Amend("explore.jobs = 3");
+        Assert.That(ListAnswers, Is.EqualTo("approved approved approved").After(60_000, 50));
+        Assert.That((int)Research("study show trial")["hospitals"]![0]!["use"]!["jobsLeft"]!, Is.EqualTo(2));
+
+        Amend("columns = [x, y, z]");
+        Assert.That(() => $"{Research("study show trial")}", Does.Contain("declares no column").After(60_000, 50));
+
+        Research("study retract trial");
+        Assert.That(ListAnswers, Is.EqualTo("retracted retracted retracted").After(60_000, 50));
+        Research($"job export trial.older --out {In("again")}");
+
+        void Amend(string keys)
+        {
+            File.AppendAllText(In("study.conf"), $"\nstudy.{keys}");
+            Research($"study amend {In("study.conf")} --reason Because.");
+        }
+    }
+
+    [Test]
+    public async Task After_a_renewal_an_export_is_marked_and_the_study_runs_on_the_new_data()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        Research($"study run trial --out {In("before")}");
+
+        File.AppendAllText(Office.PathOf("paris", "p.csv"), File.ReadLines(Office.PathOf("paris", "p.csv")).Last());
+        Decide("paris", "renew trial --accept-difference");
+
+        Assert.That((bool)Research($"job export trial.table --out {In("old")}")["outdated"]!);
+        Assert.That(In("old/OUTDATED.txt"), Does.Exist);
+        Research($"study run trial --out {In("after")}");
+        Assert.That(File.ReadAllText(In("before/table/patients.csv")), Does.Contain("patients,24"));
+        Assert.That(File.ReadAllText(In("after/table/patients.csv")), Does.Contain("patients,25"));
+        var verified = Ask($"result verify {In("after/table")} --fingerprint {Office.Federation.Fingerprint}");
+        Assert.That(verified["snapshots"]!.AsArray().Select(one => (int)one!["number"]!), Is.EqualTo([1, 1, 2]));
+    }
+
+    [Test]
+    public async Task A_reviewed_result_leaves_only_when_the_officer_has_released_it()
+    {
+        foreach (var hospital in SmallFederation.Hospitals)
+            Federation.WritePolicy(hospital, "without-noise = any-hospitals");
+        Federation.WritePolicy("paris", "without-noise = any-hospitals, release = reviewed", hasLedger: false);
+        await StartAsync(SmallFederation.PrivacySection);
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+
+        Research($"job submit {In("table.conf")} --study trial");
+        Assert.That(() => $"{Decide("paris", "show trial --job table")["waitsForRelease"]}",
+            Is.EqualTo("true").After(60_000, 50));
+        Assert.That(Run(Office.Researcher, $"job export trial.table --out {In("table")}"), Does.EndWith("FA-7161"));
+
+        Decide("paris", "release trial --job table");
+        Research($"job run {In("table.conf")} --study trial --out {In("table")}");
+    }
+
+    [Test]
     public async Task After_a_withdrawal_nothing_leaves_for_the_running_job()
     {
         var hub = await StartAsync();

@@ -92,7 +92,7 @@ public sealed class WrongClockTests : IAsyncDisposable
         study = study with { Plan = study.Plan with { Ends = lastDay } };
         using var berlin = _federation.Office.Open("berlin");
         var keys = MemberKey.List(study.Plan, berlin.Roster);
-        var received = new StudyEvent.StudyReceived(earlier.GetUtcNow(), study) { Keys = keys };
+        var received = new StudyEvent.StudyReceived(earlier.GetUtcNow(), study, new("berlin")) { Keys = keys };
         new StudyBookFile(plan.Data).Write(_ => received);
         new DataOfficer(plan.AsHospital(), "officer", earlier).Approve(study.Plan.Name);
         return plan;

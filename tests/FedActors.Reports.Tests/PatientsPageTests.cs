@@ -49,12 +49,12 @@ public sealed class PatientsPageTests
     public void Each_column_has_a_line_and_small_counts_are_dashes() =>
         Assert.That(ReportTests.Table(Page, "Characteristic").Select(row => row[..4]), Is.EqualTo((string[][])
         [
-            ["Characteristic", "all (n = 200)", "malignant=no (n = 110)", "malignant=yes (n = 90)"],
+            ["Characteristic", "All patients (n = 200)", "malignant: no (n = 110)", "malignant: yes (n = 90)"],
             ["age (years), mean (SD)", "53.2 (9.6)", "–", "–"],
             ["median (quartiles)", "54.3 (46.1 to 59.8)", "50.2", "57.1"],
             ["missing, n", "20", "10", "10"],
-            ["smoker, n (%)", "50 (25.0)", "22 (20.0)", "28 (31.0)"],
-            ["pregnant, n (%)", "–", "–", "–"],
+            ["smoker, n/N (%)", "50/200 (25.0)", "22/110 (20.0)", "28/90 (31.0)"],
+            ["pregnant, n/N (%)", "–", "–", "–"],
             ["stage, n (%)", "", "", ""],
             ["I", "150 (75.0)", "90 (81.8)", "60 (66.7)"],
             ["II", "–", "–", "–"],
@@ -67,7 +67,8 @@ public sealed class PatientsPageTests
         var age = Statistics.Columns[0] with { MediansByTarget = [50, 54, 57], KnownByTarget = [90, 50, 40] };
         var page = Render(Statistics with { Target = "arm", Groups = [new("A", 100), new("B", 60), new("C", 40)], Columns = [age] });
         var table = ReportTests.Table(page, "Characteristic");
-        Assert.That(table[0][1..5], Is.EqualTo(["all (n = 200)", "arm=A (n = 100)", "arm=B (n = 60)", "arm=C (n = 40)"]));
+        Assert.That(table[0][1..5],
+            Is.EqualTo(["All patients (n = 200)", "arm: A (n = 100)", "arm: B (n = 60)", "arm: C (n = 40)"]));
         Assert.That(table[2][2..5], Is.EqualTo(["50", "54", "57"]));
     }
 
@@ -91,28 +92,8 @@ public sealed class PatientsPageTests
     }
 
     [Test]
-    public void The_page_says_whether_the_numbers_contain_noise()
-    {
+    public void The_page_says_that_the_numbers_contain_no_noise() =>
         Assert.That(PageText.Read(Page), Does.Contain("No random noise").And.Contain("secure sum"));
-        var noisy = Empty with { Privacy = new ResultPrivacy("patient-distributed") { Epsilon = 1 } };
-        Assert.That(PageText.Read(Render(Statistics, noisy)),
-            Does.Contain("Random noise was added").And.Contain("ε ≤ 1"));
-    }
-
-    [Test]
-    public void A_table_with_noise_is_marked_and_does_not_become_the_file_for_a_manuscript()
-    {
-        var noisy = Empty with { Privacy = new ResultPrivacy("patient-distributed") { Epsilon = 1 } };
-        var statistics = Statistics with { Noise = 2 };
-
-        var page = Render(statistics, noisy);
-
-        Assert.That(PageText.Read(page), Does.Contain("Table 1, with noise"));
-        Assert.That(ReportTests.Table(page, "Characteristic").Single(row => row[0] == "smoker, n (%)")[1],
-            Is.EqualTo("– (25.0)"));
-        Assert.That(CsvTables.List(PublishedStatistics.Add(statistics, noisy)).Select(table => table.Name),
-            Has.None.StartsWith("table-1"));
-    }
 
     [Test]
     public void No_name_from_outside_becomes_markup_and_nothing_is_loaded()

@@ -298,6 +298,7 @@ public sealed class ReportTests
     /// </summary>
     internal static string[][] Table(string page, params string[] head) =>
         PageText.Parse(page).Descendants("table").Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
-                [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn").Select(cell => cell.Value)])])
+                [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn")
+                    .Select(cell => cell.Value.Replace("\u00a0=\u00a0", " = "))])])
             .First(rows => rows[0].Take(head.Length).SequenceEqual(head));
 }

@@ -432,7 +432,7 @@ public sealed class DisclosureTests : IDisposable
             "counts of patients in each group", "the moments of each column, and its correlation with the outcome",
             "whether a column differs from that of the other hospitals", "sums and sums of squares of each column",
             "changes of the model's weights (at most 5)"]));
-        Assert.That((limits.MostCells, limits.HasArithmetic), Is.EqualTo((0, false)));
+        Assert.That((limits.MostCells, limits.Expressions.Length), Is.EqualTo((0, 0)));
     }
 
     private static string DeclareValues(string prefix, int count) =>

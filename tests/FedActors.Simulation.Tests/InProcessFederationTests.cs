@@ -391,7 +391,7 @@ public sealed class InProcessFederationTests
     private FederationSetup SetUp(string name, PatientTable judged, bool masks) => MadeUpSites.Setup with
     {
         Storage = SimulationStorage.In(Directory.CreateDirectory(Path.Combine(_folder, name)).FullName),
-        Judged = judged,
+        Judged = judged is null ? null : _ => judged,
         Masks = masks,
     };
 

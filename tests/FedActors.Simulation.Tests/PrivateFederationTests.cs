@@ -77,7 +77,7 @@ public sealed class PrivateFederationTests
         Assert.That(model,
             Has.Length.EqualTo(plan.Bind().Model.Layout.Length).And.All.Matches<double>(
                 double.IsFinite));
-        var cost = plan.Open().Price(5).Epsilon;
+        var cost = plan.Open().Budget!.Terms.Cost.Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
     }
 
@@ -96,7 +96,7 @@ public sealed class PrivateFederationTests
         Assert.That(records, Has.Length.EqualTo(4));
         Assert.That(records.Select(record => record.Loss), Is.All.NaN, "no hospital reports its loss");
         Assert.That(records.Select(record => record.FindTest()), Is.All.Null, "no hospital reports its metrics");
-        var cost = plan.Open().Price(5).Epsilon;
+        var cost = plan.Open().Budget!.Terms.Cost.Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
         Assert.That(privacy.Spent.Select(one => privacy.Of(one.Hospital)!.Ledger!.Ledger.Grants.Single().Charged),
             Is.All.EqualTo(4));
@@ -105,10 +105,10 @@ public sealed class PrivateFederationTests
     [Test]
     public async Task A_budget_that_is_spent_refuses_the_next_run_whatever_becomes_of_the_hubs_state()
     {
-        var (plan, sites) = (Plan(PrivacyMode.PatientDistributed, rounds: 2, epsilon: 4), Plans.Sites());
+        var (plan, sites) = (Plan(PrivacyMode.PatientDistributed, rounds: 2, epsilon: 6), Plans.Sites());
         for (var run = 1; run <= 2; run++)
             await RunOnce($"hub-{run}");
-        // Two runs have spent 8 of the budget of 10. Further runs are refused, even on a new hub with a new journal.
+        // Two runs compose to about 9 of the budget of 10. Further runs are refused, even on a new hub.
         for (var run = 3; run <= 4; run++)
         {
             var fault = Assert.ThrowsAsync<FaultException>(() => RunOnce($"hub-{run}"));

@@ -75,7 +75,7 @@ public sealed class ProgramUpdateTests
               data.trainer.command = [{{Needs.Python}}, train.py]
             }
             """);
-        federation.Study.ApproveTraining(job);
+        federation.Study.ApproveAhead(job);
         var (_, output, error) =
             Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
         // The hospitals can refuse before the command ends.

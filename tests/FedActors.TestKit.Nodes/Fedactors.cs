@@ -9,7 +9,8 @@ namespace FedActors.TestKit;
 /// <summary>The command line as a person runs it: a process of its own.</summary>
 public static class Fedactors
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    // This finds a hang, and is no limit for speed. A whole study shares two processors with two other tests.
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
     /// <summary>The folder that holds <c>FedActors.sln</c>.</summary>
     public static string Root { get; } = FindRoot();
@@ -99,10 +100,29 @@ public static class Fedactors
         /// <summary>Raised for each line of standard error.</summary>
         public event Action<string>? Said;
 
+        /// <summary>Waits until standard error has this text. Otherwise the process is ended, and the test fails.
+        /// </summary>
+        public async Task HearAsync(string text)
+        {
+            var said = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            Said += Hear;
+            Hear(Heard);
+            if (await Task.WhenAny(said.Task, Ended, Task.Delay(Patience)) == said.Task)
+                return;
+            Dispose();
+            Assert.Fail($"The process did not say '{text}'. It said:\n{Heard}");
+
+            void Hear(string heard)
+            {
+                if (heard.Contains(text, StringComparison.Ordinal))
+                    said.TrySetResult();
+            }
+        }
+
         /// <summary>Sends SIGKILL, so the process cannot clean up or flush.</summary>
         public void Kill() => _process.Kill();
 
-        /// <param name="patience">The timeout; null for three minutes.</param>
+        /// <param name="patience">The timeout; null for ten minutes.</param>
         public (int ExitCode, string Output, string Error) Wait(TimeSpan? patience = null)
         {
             if (!_process.WaitForExit(patience ?? Patience))

@@ -35,13 +35,11 @@ public sealed class OpenStudy(
 {
     public const string Usual = "study";
 
-    private const int UnplannedJobs = 1000;
-
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     public static ProgressLog Silent { get; } = new(_ => { }, TimeProvider.System);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, SignedJob> _trainings = [];
+    private readonly Dictionary<string, SignedJob> _approved = [];
     private readonly HashSet<string> _dataFolders = [];
 
     public string Name => name;
@@ -69,7 +67,7 @@ public sealed class OpenStudy(
         var book = new StudyBookFile(node.Data);
         if (book.Read().FindStudy(name) is { Decisions.IsEmpty: false })
             return;
-        var received = new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed) { Keys = ListKeys() };
+        var received = new StudyEvent.StudyReceived(DateTimeOffset.UtcNow, Signed, new(site!)) { Keys = ListKeys() };
         book.Write(known => known.FindStudy(name) is null ? received : null);
         ApproveAgain(nodeFile);
         lock (_gate)
@@ -80,14 +78,14 @@ public sealed class OpenStudy(
     }
 
     /// <summary>
-    /// No allowance covers training without noise. So the officers approve such a job before it arrives, also at
-    /// hospitals that start later. Only a test that submits the job by other means must call this.
+    /// The officers approve a job beyond the vocabulary before it arrives, also at hospitals that start later.
+    /// Only a test that submits the job by other means must call this.
     /// </summary>
-    public void ApproveTraining(string jobFile)
+    public void ApproveAhead(string jobFile)
     {
         try
         {
-            ApproveIfTraining(Compile(jobFile));
+            ApproveIfNeeded(Compile(jobFile));
         }
         catch (FaultException)
         {
@@ -100,8 +98,8 @@ public sealed class OpenStudy(
     {
         var node = HospitalNode.Read(nodeFile);
         var keys = new DataOfficer(node, "officer", TimeProvider.System).Glance(name).NewKeysCode;
-        new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }
-            .Approve(name, UnplannedJobs, acceptsDifference: true);
+        new DataOfficer(node, "officer", TimeProvider.System) { SeenKeys = keys }.Approve(
+            name, acceptsDifference: true);
     }
 
     /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
@@ -109,7 +107,7 @@ public sealed class OpenStudy(
         new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options)), CancellationToken.None));
 
     /// <summary>Proposes the study, and waits for a hospital's answer. Before that, a researcher's client signs a job
-    /// that needs all hospitals, which is not the job that <see cref="ApproveTraining"/> approves.</summary>
+    /// that needs all hospitals, which is not the job that <see cref="ApproveAhead"/> approves.</summary>
     public async Task ProposeAndWaitAsync()
     {
         await ProposeAsync();
@@ -125,7 +123,7 @@ public sealed class OpenStudy(
     public async Task SubmitAsync(string jobFile)
     {
         await ProposeAsync();
-        ApproveTraining(jobFile);
+        ApproveAhead(jobFile);
         var submission = Prepare(jobFile);
         var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Job), StudyJson.Options),
             jobFile, WithWeights: submission.Start is not null);
@@ -142,7 +140,7 @@ public sealed class OpenStudy(
     /// </summary>
     public SchedulerProtocol.Submit SignJob(string jobFile)
     {
-        ApproveTraining(jobFile);
+        ApproveAhead(jobFile);
         return new(Sign(Compile(jobFile)), jobFile);
     }
 
@@ -206,12 +204,13 @@ public sealed class OpenStudy(
     private JobSubmission Prepare(string jobFile) =>
         JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan, Signed.Hash);
 
-    private void ApproveIfTraining(CompiledJob job)
+    private void ApproveIfNeeded(CompiledJob job)
     {
-        var canHoldRows = AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.CanHoldRows;
+        var run = AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create);
+        var waits = !run.Job.HasNoise && new Vocabulary(Signed.Plan, []).FindExcess(new(run, run.Price())) is not null;
         lock (_gate)
         {
-            if (canHoldRows && _trainings.TryAdd(job.Terms.FullName, Sign(job)))
+            if (waits && _approved.TryAdd(job.Terms.FullName, Sign(job)))
                 WriteDecisions();
         }
     }
@@ -220,7 +219,7 @@ public sealed class OpenStudy(
     {
         foreach (var book in _dataFolders.Where(Directory.Exists).Select(folder => new StudyBookFile(folder)))
         {
-            foreach (var (job, signed) in _trainings.Where(_ => book.Read().FindStudy(name) is not null))
+            foreach (var (job, signed) in _approved.Where(_ => book.Read().FindStudy(name) is not null))
             {
                 var now = DateTimeOffset.UtcNow;
                 book.Write(known => known.FindJob(job) is null ? new StudyEvent.JobReceived(now, job, signed) : null);
@@ -245,7 +244,10 @@ public sealed class OpenStudy(
         var ids = (hospitals ?? members.Select(member => member.Name)).Select(hospital => new HospitalId(hospital));
         var plan = new StudyPlan(
             name, "A test.", "", DateOnly.MaxValue, [person.Name], [.. ids.Order()], dataset, ["*"],
-            Jobs: [], new PrivacyBudget(1000, 0.1));
+            Jobs: [], new PrivacyBudget(1000, 0.1))
+        {
+            Explore = PaperStudy.Everything,
+        };
         return SignedStudy.Sign(person.Roster.Federation, plan, person.Name, person.SiteKey);
     }
 

@@ -34,6 +34,11 @@ public sealed class PaperStudy
         Signed = SignedStudy.Sign(roster.Federation, Plan("ward", roster.Hospitals), Author, _key);
     }
 
+    /// <summary>All analyses, also those of the tests.</summary>
+    public static Exploration Everything { get; } = new(
+        [.. AnalysisCatalog.BuiltIn.With(new OlderThanMean()).Kinds.Select(kind => kind.Name), "counts-above"],
+        StudyRules.MostJobs);
+
     /// <summary>The hub, with the researcher among its members.</summary>
     public HubIdentity Hub { get; }
 

@@ -29,7 +29,7 @@ public abstract class StudyFixture
         return hub;
     }
 
-    protected void Propose(string job, string keys, string purpose = "A test.")
+    protected void Propose(string job, string keys, string purpose = "A test.", string study = "")
     {
         Federation.WriteJob(job, keys);
         File.WriteAllText(In("study.conf"), $$"""
@@ -38,6 +38,7 @@ public abstract class StudyFixture
               hospitals = [{{string.Join(", ", StudyHospitals)}}]
               dataset = ward, columns = [x, y], jobs = [{{job}}.conf]
               privacy { epsilon = 2, delta = 1e-5 }
+              {{study}}
             }
             """);
         Research($"study propose {In("study.conf")}");

@@ -1,7 +1,7 @@
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Checks;
@@ -17,7 +17,7 @@ public static class OwnChecks
     public static void Run(AnalysisRun job, JobPatients patients)
     {
         var selection = new Selection();
-        selection.Watch(new DataDictionary(job.Job.Dictionary), job.Limits.Columns);
+        selection.Watch(job.Job.Columns, job.Limits.Columns);
         var records = selection.ListCandidates(patients);
         if (records.Count < EnoughPatients)
             return;

@@ -23,15 +23,6 @@ internal static class Caveats
         if (shown.HidesSurvival)
             result = result.Warn(AnalysisFaults.GroupHidden, "The survival curve is hidden, because it has fewer than "
                 + $"{result.MinimumCount:#,0} events or patients.");
-        if (shown.Survival is { LeftOut: > 0 and var leftOut })
-            result = result.Warn(DescribeFaults.DescriptionCaveat, $"The survival curve leaves out about {leftOut:#,0} "
-                + "patients. Their time is missing, or their event is neither yes nor no.");
-        if (shown.Noise > 0)
-            result = result.Warn(AnalysisFaults.NoiseCaveat,
-                $"One count is off by roughly {shown.Noise:#,0}, a total by "
-                + "more. With noise, a hospital counts only its training patients, about four of five. If a patient "
-                + "has several records, they share one count. A mean or a deviation that the noise makes unreliable "
-                + "is left out.");
         return result;
     }
 

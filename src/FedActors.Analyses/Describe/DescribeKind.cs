@@ -1,8 +1,8 @@
 using FedActors.Analyses.Checks;
-using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
-using FedActors.Core.Dictionaries;
+using FedActors.Analyses.NoisySums;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -24,24 +24,22 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
     /// <exception cref="FaultException">The settings do not fit together, or do not fit the dictionary.</exception>
     public static JobInputs Bind(DescribeSettings settings, JobContext job)
     {
-        if (job.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.Hospital)
-            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "privacy.mode",
-                "Statistics protect patients with noise that the hospitals share.",
-                "Set mode = patient-distributed, or off for exact sums.");
-
-        var dictionary = new DataDictionary(job.Dictionary);
+        var dictionary = job.Columns;
         var declared = DeclaredInputs.Bind(settings.ToPreparation(), dictionary, InputUse.Description);
-        if (job.HasNoise)
-            declared = new PublicConstants(dictionary).AddRanges(declared);
         return new JobInputs(job, declared, InputUse.Description);
     }
 
     protected override IAnalysis Create(DescribeSettings settings, JobContext job)
     {
         var inputs = Bind(settings, job);
-        var groups = new CountGroups(inputs);
+        if (job.HasNoise && settings.IsByHospital)
+            throw NoiseFaults.RefuseUnproven("by", "figures of single hospitals", "Remove the key.");
         if (job.HasNoise)
-            return new Sequence(groups, new DescribePatients(inputs));
-        return new Sequence(groups, new CheckHospitals(job, groups.Cohort), new DescribePatients(inputs));
+            return new NoisyDescription(inputs).Compose();
+        var groups = new CountGroups(inputs);
+        var table = new Sequence(groups, new CheckHospitals(job, groups.Cohort), new DescribePatients(inputs));
+        return settings.IsByHospital
+            ? new Sequence(table, new DescribeHospitals(inputs, groups.Cohort.Selection))
+            : table;
     }
 }

@@ -9,40 +9,35 @@ namespace FedActors.Analyses.Describe;
 
 /// <summary>
 /// The analysis <c>describe</c>. The first sum gives means and deviations. The second counts patients in ranges that
-/// follow from them. The third gives the moments and the quartiles of each group. With noise, the ranges are public,
-/// and there is only the second sum.
+/// follow from them. The third gives the moments and the quartiles of each group.
 /// </summary>
 public sealed class DescribePatients(JobInputs inputs) : IAnalysis
 {
-    private const string Histograms = "counts of patients for each value or range of a column, also by outcome";
+    /// <inheritdoc cref="Disclosure.Work"/>
+    internal const string Work = "describes the patients in a table";
 
-    public Disclosure Limits => new(HasNoise ? 1 : 3)
+    public Disclosure Limits => new(MostRounds: 3)
     {
-        Work = ["describes the patients in a table"],
-        Noise = HasNoise ? [NoisyStep.Noise!] : [],
-        Sums = HasNoise ? [$"{Histograms}, with noise"] : [PreparationStatistics.Sums, Histograms],
+        Work = [Work],
+        Sums = [PreparationStatistics.Sums, "counts of patients for each value or range of a column, also by outcome"],
         MostCells = PublishedStatistics.CountMostCells(inputs.Preparation),
-        IsExact = !HasNoise,
+        IsExact = true,
     };
 
     private JobContext Job => inputs.Job;
 
-    private bool HasNoise => Job.HasNoise;
-
-    private SumStep NoisyStep => field ??= PlanNoisyCounts();
-
     public Step? NextStep(State state)
     {
         if (state.Find<Counts>() is not null)
-            return HasNoise || state.Find<Quartiles>() is not null ? null : PlanQuartiles(state);
-        if (!HasNoise && state.Sums == 0)
+            return state.Find<Quartiles>() is not null ? null : PlanQuartiles(state);
+        if (state.Sums == 0)
             return new SumStep("summarise", Job, PreparationStatistics.Before(FindAllowed(state)));
         return PlanCounts(state);
     }
 
     public State Fold(State state, OpenSum sum)
     {
-        if (!HasNoise && state.Sums == 0)
+        if (state.Sums == 0)
             return state.With(new Moments(sum.Totals));
         return state.Find<Counts>() is null
             ? state.With(new Counts(sum.Totals))
@@ -52,9 +47,8 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
     public JobResult Finish(State state, JobResult result)
     {
         var step = PlanCounts(state);
-        var noise = HasNoise ? step.Noise!.ComputeDeviation(Job.Cohort.Minimum) : 0;
         var questions = ((Questionnaire)step.Question).Questions;
-        var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan(), noise);
+        var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan());
         var allowed = state.Find<AllowedGroups>();
         statistics = statistics with { Excluded = allowed?.Excluded ?? 0 };
         var shown = statistics.WithoutSmallCounts(result.MinimumCount);
@@ -69,19 +63,9 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
 
     private SumStep PlanCounts(State state)
     {
-        if (HasNoise)
-            return NoisyStep;
         var moments = state.Find<Moments>()!.Totals.AsSpan();
         var allowed = state.Find<AllowedGroups>()!;
         return new SumStep("count", Job, CountingJob.Of(allowed.Preparation, moments, !allowed.HasSmallOutcome));
-    }
-
-    private SumStep PlanNoisyCounts()
-    {
-        // A patient adds 1 to each question.
-        var counts = NoisyStatistics.Plan(inputs.Preparation);
-        var privacy = Job.Privacy with { Clip = Math.Sqrt(counts.Questions.Length) };
-        return new SumStep("count", Job.With(privacy), counts);
     }
 
     // Null if no column of numbers has enough patients.

@@ -44,9 +44,6 @@ public sealed record CountAxis(InputPlan Input, ImmutableArray<double> Edges)
 /// <param name="Axes">At least one. The groups of the last column change first in the answer.</param>
 public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
 {
-    /// <summary>Whether the counts get noise. A cell then need not be whole.</summary>
-    public bool IsNoisy { get; init; }
-
     /// <summary>Whether the axes are an event and its time, and each patient counts once: at the first event, or else
     /// at the latest time.</summary>
     public bool IsSurvival { get; init; }
@@ -80,7 +77,7 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
     }
 
     /// <summary>Finds the cell of a row.</summary>
-    internal Func<int, int> CellsOf(Table table)
+    private Func<int, int> CellsOf(Table table)
     {
         var columns = Axes.Select(axis => table.Find(axis.Input.Column)!).ToArray();
         return row =>
@@ -94,7 +91,7 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
 
     /// <summary>Removes the cells that do not count from the cells of one patient's records. At least one cell
     /// stays.</summary>
-    internal void KeepCounted(List<int> cells)
+    private void KeepCounted(List<int> cells)
     {
         if (cells.Count > 1 && Axes is [var target, var axis])
             KeepCounted(cells, target.Groups, axis.Groups);
@@ -114,7 +111,7 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
         cells.Add(counted);
     }
 
-    /// <summary>The counts over all hospitals, in the order of the cells. Noise can make a count negative.</summary>
+    /// <summary>The counts over all hospitals, in the order of the cells. </summary>
     public ImmutableArray<long> Read(ReadOnlySpan<double> sums)
     {
         var counts = ImmutableArray.CreateBuilder<long>(Cells);
@@ -124,7 +121,7 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
     }
 
     /// <summary>The counts of the second axis in each group of the first axis, the target. Empty if there is only one
-    /// axis. Records without a target are in no group. With noise, neither are those with an unlisted class.</summary>
+    /// axis. Records without a target are in no group. </summary>
     /// <param name="counts">From <see cref="Read"/>.</param>
     internal (string Name, ImmutableArray<long> Counts)[] ByTarget(ImmutableArray<long> counts)
     {
@@ -134,7 +131,7 @@ public sealed record GroupsQuestion(ImmutableArray<CountAxis> Axes) : Question
         var names = target.Input.Values;
         if (!target.Edges.IsDefaultOrEmpty)
             names = ["no", "yes"];
-        else if (!IsNoisy && rows[^2].Sum() > 0)
+        else if (rows[^2].Sum() > 0)
             names = names.Add(target.Input.Others);
         return [.. names.Zip(rows)];
     }

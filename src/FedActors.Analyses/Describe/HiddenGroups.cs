@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
-using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Describe;
@@ -17,7 +17,7 @@ internal static class HiddenGroups
     {
         var (inputs, target) = job.Preparation;
         var hidden = allowed.Hidden.ToDictionary(column => column.Column);
-        var dictionary = new DataDictionary(job.Job.Dictionary);
+        var dictionary = job.Job.Columns;
         // The target comes first if it is described like an input.
         var columns = shown.Columns.Where(column => !inputs.Any(input => input.Column == column.Column)).ToList();
         foreach (var input in inputs)

@@ -47,9 +47,9 @@ public sealed partial record PatientStatistics
                     - word.Item.ByTarget.Where((_, g) => !groups.Contains(g)).Sum())).Select(word => word.Index))
                 .Concat(hidden).ToHashSet();
             // The missing values are a cell of the table too. The counts of the words would reveal it.
-            var hidesMissing = Noise == 0 && IsSmall(column.Missing);
+            var hidesMissing = IsSmall(column.Missing);
             var hidesMissingOfGroups = hidesMissing
-                || Noise == 0 && Groups.Zip(column.KnownByTarget).Any(one => IsSmall(one.First.Patients - one.Second));
+                || Groups.Zip(column.KnownByTarget).Any(one => IsSmall(one.First.Patients - one.Second));
             var rarest = column.Words.Index().Where(word => word.Item.Patients > 0).OrderBy(word => word.Item.Patients)
                 .Select(word => word.Index).Take(1);
             if (hidesMissing && hidden.Count == 0)
@@ -95,8 +95,7 @@ public sealed partial record PatientStatistics
             var rest = total - ascending.Sum(one => one.Item);
             foreach (var (place, count) in ascending)
             {
-                // With noise, no count follows from the others.
-                if (Noise > 0 ? !IsSmall(count) : !IsPartSmall(count, total) && !IsSmall(rest))
+                if (!IsPartSmall(count, total) && !IsSmall(rest))
                     continue;
                 hidden.Add(place);
                 rest += count;

@@ -36,10 +36,6 @@ public sealed partial record PatientStatistics(
     /// <summary>The columns that need a value.</summary>
     public ImmutableArray<string> Needed { get; init; } = [];
 
-    /// <summary>Roughly how far the noise moves one count: an estimate of its standard deviation. 0 without noise.
-    /// </summary>
-    public double Noise { get; init; }
-
     /// <summary>Patients that the job's <c>where</c> excludes. The result's counts show them.</summary>
     [JsonIgnore]
     public long Excluded { get; init; }
@@ -54,13 +50,10 @@ public sealed partial record PatientStatistics(
     public const int MostClasses = 8;
 
     /// <summary>Reads the result of a completed statistics job.</summary>
-    /// <param name="leastNoise">With noise: a lower limit for the standard deviation of one sum.</param>
     /// <exception cref="FaultException">Patients have several records, but the job counted only records.</exception>
-    public static PatientStatistics Of(
-        ImmutableArray<Question> questions, ReadOnlySpan<double> sums, double leastNoise = 0)
+    public static PatientStatistics Of(ImmutableArray<Question> questions, ReadOnlySpan<double> sums)
     {
-        if (questions[0] is not PatientsQuestion first)
-            return NoisyStatistics.Of([.. questions.Cast<GroupsQuestion>()], sums, leastNoise);
+        var first = (PatientsQuestion)questions[0];
         var (hospitals, patients, records) = PatientsQuestion.Read(sums);
         var everybody = patients;
         if (questions[1] is PatientsQuestion described)

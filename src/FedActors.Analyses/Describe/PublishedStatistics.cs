@@ -16,7 +16,6 @@ public static class PublishedStatistics
         Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), [], new TargetPlan(), result);
 
     /// <param name="shown">The statistics without their small counts.</param>
-    /// <param name="refined">Empty with noise.</param>
     internal static JobResult Add(
         PatientStatistics statistics, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined,
         TargetPlan target, JobResult result)
@@ -30,8 +29,6 @@ public static class PublishedStatistics
         var events = statistics.Positives ?? statistics.Survival?.Events;
         var patients = new SmallCounts(result.MinimumCount).Publish(statistics.Patients, 0, events, leftOut);
         patients = patients with { Hospitals = result.Patients?.Hospitals };
-        if (statistics.Noise > 0)
-            patients = patients with { Total = double.NaN, HeldOut = double.NaN, Noise = statistics.Noise };
         result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
         result = new TableOne(statistics, shown, refined, result.MinimumCount).AddTo(result);
         if (shown.Survival is { } curve)

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Describe;
@@ -27,23 +26,7 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
-        new(new ClippedCounts([.. Questions.Cast<GroupsQuestion>()], Records.All([patients.Train, patients.Test])));
-
     private IEnumerable<string> Advise(JobPatients patients) => Questions is [_, PatientsQuestion described, ..]
         ? ColumnChecks.OutOfRange(described.Who, patients.Train.Table)
         : [];
-
-    private sealed class ClippedCounts(ImmutableArray<GroupsQuestion> questions, Records records) : IClipsPatients
-    {
-        public int Patients => records.Count;
-
-        public ValueTask ClippedSumAsync(
-            ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-            CancellationToken stop)
-        {
-            NoisyStatistics.ClippedSum(questions, records, patients.Span, clip, sum.Span);
-            return ValueTask.CompletedTask;
-        }
-    }
 }

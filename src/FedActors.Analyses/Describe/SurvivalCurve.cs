@@ -18,9 +18,6 @@ public sealed record SurvivalCurve(
     [JsonIgnore]
     public long Events { get; init; }
 
-    /// <summary>With noise: patients without a usable event or time. 0 if the noise can explain their number.</summary>
-    public long LeftOut { get; init; }
-
     /// <summary>The estimated share that lives beyond any time.</summary>
     public double ShareAt(double time) => At(time, [1, .. Survival]);
 
@@ -75,8 +72,7 @@ public sealed record SurvivalCurve(
             // A bin that includes a round time ends just after this time.
             times.Add(isMoment ? axis.Edges[g - 1] : double.Parse(
                 axis.Edges[g].ToString("G12", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
-            // With noise, a count can be negative. It stays in the product, but the curve never rises.
-            survival.Add(Math.Clamp(share, 0, survival.LastOrDefault(1)));
+            survival.Add(share);
             atRisk -= censored[g] + events[g];
         }
         return new SurvivalCurve([.. times], [.. survival], [.. risks])

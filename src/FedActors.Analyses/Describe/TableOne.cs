@@ -12,7 +12,6 @@ internal sealed record RefinedColumn(ColumnHistogram Histogram, NumberSummary?[]
 /// <see cref="PatientStatistics.WithoutSmallCounts"/> hides. Use each object once.</summary>
 /// <param name="all">With its small counts.</param>
 /// <param name="shown">Without them.</param>
-/// <param name="refined">Empty with noise.</param>
 internal sealed class TableOne(
     PatientStatistics all, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined, int minimum)
 {
@@ -25,10 +24,8 @@ internal sealed class TableOne(
     private readonly List<ResultTest> _tests = [];
     private readonly List<string> _sparse = [];
 
-    private bool IsExact => shown.Noise == 0;
-
     // The tests need independent patients.
-    private bool HasTests => IsExact && shown.Records == shown.Patients && Present.Length > 1;
+    private bool HasTests => shown.Records == shown.Patients && Present.Length > 1;
 
     private int[] Present =>
         [.. shown.Groups.Index().Where(group => group.Item.Patients != 0).Select(group => group.Index)];
@@ -63,12 +60,11 @@ internal sealed class TableOne(
         var groups = shown.Groups.Select(group => $"{shown.Target}={group.Name}");
         result = result.Add(
             new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. _rows]));
-        if (IsExact)
-            result = result.Explain("Counts, means and standard deviations are exact. Shares are of the patients with "
-                + $"a value. {DescribeQuartiles()}");
-        if (IsExact && shown.Records != shown.Patients)
+        result = result.Explain("Counts, means and standard deviations are exact. Shares are of the patients with a "
+            + $"value. {DescribeQuartiles()}");
+        if (shown.Records != shown.Patients)
             result = result.Explain("A patient with several records counts once, with the mean of each number.");
-        if (shown.Groups.IsEmpty || !IsExact)
+        if (shown.Groups.IsEmpty)
             return result;
         if (!HasTests)
             return result.Explain("The groups were not tested: that needs two groups, and one row for each patient.");
@@ -111,7 +107,7 @@ internal sealed class TableOne(
             AddWords(column);
         else
             AddNumbers(column, refined.FirstOrDefault(one => one.Histogram.Column.Column == column.Column));
-        var hasGroups = IsExact && column.Missing >= 0 && counted is not null
+        var hasGroups = column.Missing >= 0 && counted is not null
             && shown.Groups.All(group => group.Patients >= 0);
         double[] missing = hasGroups
             ? [.. all.Groups.Zip(counted!.KnownByTarget, (group, known) => (double)group.Patients - known)]
@@ -122,7 +118,7 @@ internal sealed class TableOne(
     private void AddYesOrNo(ColumnDescription column, ColumnDescription? counted)
     {
         AddRow(column.Column, "yes", "share", column.Mean, column.MediansByTarget);
-        if (!IsExact || counted is null)
+        if (counted is null)
             return;
         double[] yes = [.. column.MediansByTarget.Zip(
             counted.KnownByTarget, (share, known) => known == 0 ? 0 : Math.Round(share * known))];

@@ -95,7 +95,7 @@ public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
         job.Evaluation.Metrics.IsEmpty ? "the final model" : "the final model against the target";
 
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
-    /// <param name="blur">How far noise and ranges of risk can move the two risks apart; 0 for exact sums.</param>
+    /// <param name="blur">How far noise can move the two risks apart; 0 for exact sums.</param>
     internal static JobResult WarnOfBias(JobResult result, TestedMetrics metrics, double patients, double blur = 0)
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
@@ -103,7 +103,7 @@ public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
         var chance = 4 * Math.Sqrt(predicted * (1 - predicted) / patients);
         if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10) + blur)
             return result;
-        var remedy = blur > 0 ? "Train more rounds, or raise privacy.clip." : "Train more rounds.";
+        var remedy = blur > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
         return result.Warn(AnalysisFaults.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
             + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. {remedy}");
     }

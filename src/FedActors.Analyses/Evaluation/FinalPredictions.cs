@@ -49,7 +49,8 @@ internal static class FinalPredictions
             if ((await trainer.PrepareAsync(job, stop)).Fault is not null)
                 return null;
             var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
-            return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
+            // With noise, one patient's answer must not decide about the others.
+            return job.HasNoise || Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
         }
         catch (FaultException)
         {

@@ -79,18 +79,6 @@ public static class Safetensors
         return start;
     }
 
-    /// <summary>One text of a file's metadata; null if the file has no such text.</summary>
-    /// <param name="file">Can seek.</param>
-    /// <exception cref="FormatException">The file is damaged.</exception>
-    public static string? ReadMetadata(Stream file, string key)
-    {
-        var header = new byte[Open(file).Start - sizeof(ulong)];
-        file.Position = sizeof(ulong);
-        file.ReadExactly(header);
-        var texts = JsonNode.Parse(header)![Metadata] as JsonObject;
-        return texts?[key] is JsonValue value && value.TryGetValue(out string? text) ? text : null;
-    }
-
     /// <summary>The layout of the model in a file: its tensors in the order of their numbers.</summary>
     /// <param name="file">Can seek.</param>
     /// <param name="outcome">What the model predicts. The file does not tell.</param>

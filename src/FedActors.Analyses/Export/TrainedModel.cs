@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
@@ -47,6 +48,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
 
     /// <summary>The result's warnings about the model, such as FA-4030; null if there are none.</summary>
     public string? Warning { get; init; }
+
+    /// <summary>How to derive the inputs and the target that are variables.</summary>
+    public KeptVariables Variables { get; init; } = KeptVariables.None;
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat
@@ -96,6 +100,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             ["modelSha256"] = Sha256,
         };
         ModelJson.WriteKeysOfKind(Model, file);
+        if (!Variables.Definitions.IsEmpty)
+            file[KeptVariables.Key] = Variables.ToJson();
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
         if (WantedHorizon is { } wanted)
@@ -131,7 +137,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         json["modelSha256"] = result.ModelSha256;
         // A warning about the test of a model says nothing about its predictions.
         string[] aboutTests = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
-        var model = Read(() => json, file: "", weights);
+        var model = Read(() => json, file: "", weights) with { Variables = KeptVariables.Of(result) };
         var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code) || one.Text == model.Caveat);
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
@@ -139,22 +145,6 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>What a result says about its model. A report needs no more than this.</summary>
     /// <param name="result">Has a <see cref="JobResult.Model"/>.</param>
     public static ModelPlan ReadPlan(JobResult result) => ModelJson.Read(result.Model!);
-
-    /// <summary>The model of a job that has not ended.</summary>
-    /// <param name="description">The job's <see cref="IJobModel.Description"/>.</param>
-    /// <param name="stored">The weights of a round, as the hub stores them.</param>
-    /// <exception cref="FaultException">FA-4008: the weights do not fit the description.</exception>
-    public static TrainedModel Describe(string job, string description, GlobalModel stored)
-    {
-        var json = JsonNode.Parse(description)!;
-        var model = ModelJson.Read(json);
-        var layout = model.Layout;
-        var weights = GlobalModel.FromBytes(stored.As(layout).ParameterBytes().Span, layout.Length, layout.Element);
-        json["schema"] = Schema;
-        json["job"] = job;
-        json["modelSha256"] = $"{ModelHash.Of(model, weights.Hash)}";
-        return Read(() => json, file: "", weights);
-    }
 
     private static TrainedModel Read(Func<JsonNode> parse, string file, GlobalModel? weights = null)
     {
@@ -175,6 +165,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 Threshold = (double?)json["threshold"] ?? model.Preparation.Target.Share,
                 WantedHorizon = (double?)json["wantedHorizon"],
                 Warning = (string?)json["warning"],
+                Variables = KeptVariables.Read(json[KeptVariables.Key]),
                 Baseline = json["baseline"] is { } baseline
                     ? new Baseline([.. Numbers<double>(baseline["times"])],
                         [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)

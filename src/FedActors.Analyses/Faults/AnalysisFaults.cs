@@ -106,11 +106,11 @@ public static class AnalysisFaults
     /// was better than the first one. Or the whole interval of the AUROC lies below 0.5, which points to a swapped
     /// outcome or sign.</summary>
     /// <remedy>Train more rounds, and check whether the held-out patients differ from the others. With noise, raise
-    /// <c>privacy.clip</c>. For a time, choose an earlier <c>evaluation.horizon</c>.</remedy>
+    /// <c>privacy.epsilon</c>. For a time, choose an earlier <c>evaluation.horizon</c>.</remedy>
     public static readonly FaultNumber ModelDoubtful = new(4083, ExitCode.Done);
 
-    /// <summary>A warning in a result. The noise is larger than the updates, or it keeps running statistics at
-    /// the hospitals. In a description, the warning gives the noise of a count.</summary>
+    /// <summary>A warning in a result. The patients are too few for the noise, or it keeps running statistics at
+    /// the hospitals. Or a test with noise has a limit that the warning names.</summary>
     /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [privacy.md](privacy.md).</remedy>
     public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
 

@@ -45,15 +45,16 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
 {
     public int Length => ExtrasAt + Extras;
 
-    private int Triangle => PackedUpper.Length(method.Columns);
+    private int Triangle => PackedUpper.Length(method.Parameters);
 
-    private int ProductsAt => RowCounts.Length + Derivatives.Measure(method.Columns);
+    private int ProductsAt => RowCounts.Length + Derivatives.Measure(method.Parameters);
 
     private int ExtrasAt => ProductsAt + (Errors == StandardErrors.Model ? 0 : Triangle);
 
     private int Extras => method switch
     {
         { Model: { } model } => Errors == StandardErrors.Model ? 0 : 2 * model.Features,
+        { Likelihood: not null } => 0,
         { IsCox: true } => 1 + method.Columns + 2 * Triangle,
         _ => GlmTotals.Length,
     };
@@ -87,7 +88,7 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
         next = next with { Counts = RowCounts.Read(totals) };
         if (method.ChooseErrors(next) != Errors)
             return next with { Stage = FitStage.Errors };
-        var derivatives = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Columns);
+        var derivatives = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Parameters);
         var sums = new FitSums(derivatives, totals[ProductsAt..ExtrasAt]);
         next = next with { Final = ReadExtras(new FinalSums(sums), totals[ExtrasAt..]) };
         if (IsGiven)
@@ -99,6 +100,8 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
     {
         if (method.Model is not null)
             return Errors == StandardErrors.Model ? [] : CountSides(rows);
+        if (method.Likelihood is not null)
+            return [];
         return method.IsCox ? SumTimeTrend(prepared) : SumGlmTotals(rows, prepared);
     }
 
@@ -106,6 +109,8 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
     {
         if (method.Model is not null)
             return final with { SmallerSides = [.. extras.Chunk(2).Select(sides => sides.Min())] };
+        if (method.Likelihood is not null)
+            return final;
         if (!method.IsCox)
             return final with { Glm = new GlmTotals(extras[0], extras[1], extras[2], extras[3], extras[4], extras[5]) };
         var gradient = extras[1..(1 + method.Columns)];
@@ -140,12 +145,13 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
             return model.SumScoreProducts(Point, units);
         if (method.IsCox)
             return method.CoxModel.SumScoreProducts(Point, units);
-        var scores = Glm.ListScores(method.FindFamily(fit, Point), Point[..method.Columns], units);
+        var scores = method.Likelihood?.ListScores(units, Point)
+            ?? Glm.ListScores(method.FindFamily(fit, Point), Point[..method.Columns], units);
         // A row that stands for w independent ones adds its product w times. Its weighted score would add it w² times.
         if (method is { Weights: WeightKind.Frequency, Errors: StandardErrors.Hc0 })
             scores = scores.Select((score, row) =>
                 Array.ConvertAll(score, part => part == 0 ? 0 : part / Math.Sqrt(units.GetWeight(row))));
-        return OuterProducts.Sum(scores, method.Columns);
+        return OuterProducts.Sum(scores, method.Parameters);
     }
 
     private double[] SumTimeTrend(PatientTable prepared)

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Numerics;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Fits;
@@ -26,9 +27,9 @@ internal sealed class Estimates
     private readonly Covariance? _covariance;
     private readonly double[]?[] _relations;
 
-    /// <summary>For a formula, which has one coefficient for each column.</summary>
+    /// <summary>For a formula.</summary>
     public Estimates(FitMethod method, Fit fit)
-        : this(method, fit, [.. Enumerable.Range(0, method.Columns).Select(column => Unscale(method, fit, column))])
+        : this(method, fit, ListTerms(method, fit))
     {
     }
 
@@ -96,8 +97,13 @@ internal sealed class Estimates
     /// <summary>The variance of a linear regression's errors; 1 for other models.</summary>
     public double Dispersion => _method.IsGaussian ? Deviance / Math.Max(1, ResidualDf) : 1;
 
-    // The degrees of freedom of Student's t; null for the normal distribution.
-    private double? Freedom
+    /// <summary>The maximum. With precision weights, a linear regression's lacks a constant.</summary>
+    public double LogLikelihood => _method.IsGaussian
+        ? -Observations / 2 * (Math.Log(2 * Math.PI * Deviance / Observations) + 1)
+        : (_fit.Final!.Glm?.Saturated ?? 0) - Deviance / 2;
+
+    /// <summary>The degrees of freedom of Student's t; null for the normal distribution.</summary>
+    public double? Freedom
     {
         get
         {
@@ -143,12 +149,33 @@ internal sealed class Estimates
 
     /// <summary>Whether the coefficient means the same as without aliasing. If a hospital lacks the reference of a
     /// category, for example, the other levels are compared with the last one.</summary>
-    public bool KeepsItsMeaning(int column) => Array.TrueForAll(Search.Aliased, aliased =>
+    public bool KeepsItsMeaning(int column) => IsEstimable(Coefficients.Pick(column, _terms.Length));
+
+    /// <summary>Whether a sum of the parameters is the same, whichever of the aliased columns the fit leaves out.
+    /// </summary>
+    /// <param name="factors">One for each parameter, of about the size 1.</param>
+    public bool IsEstimable(double[] factors) => Array.TrueForAll(Search.Aliased, aliased =>
     {
         var sums = _fit.Final!.Sums.Derivatives;
-        var shares = _covariance!.Hessian.Solve([.. _terms.Select((_, k) => sums.ReadCurvature(k, aliased))]);
-        return Math.Abs(shares[column]) < SmallestShare;
+        var shares = SolveInformation([.. factors.Select((_, k) => sums.ReadCurvature(k, aliased))]);
+        return Math.Abs(EightLanes.Dot(shares, factors) - factors[aliased]) < SmallestShare;
     });
+
+    /// <summary>The inverse of the Hessian, times a vector.</summary>
+    public double[] SolveInformation(double[] vector) => _covariance!.Hessian.Solve(vector);
+
+    /// <summary>The variance of a sum of the parameters.</summary>
+    public double ReadVariance(double[] factors)
+    {
+        var sum = new Contrast("", [.. factors.Select((factor, k) => new Contrast.Part(k, factor))]);
+        return sum.Apply(_covariance!.Relate(sum));
+    }
+
+    /// <summary>The coefficients with their covariance.</summary>
+    public Coefficients ToCoefficients() => new(
+        [.. _terms.Select((_, k) => Exists(k) ? Read(k) : double.NaN)],
+        (i, j) => HasErrors && Exists(i) && Exists(j) ? ReadCovariance(i, j) : double.NaN,
+        _ => Freedom);
 
     /// <summary>The value; 0 for an aliased column.</summary>
     public double Read(int column) => _terms[column].Constant + _terms[column].Apply(Search.Point);
@@ -159,7 +186,7 @@ internal sealed class Estimates
     public JobResult.Term Publish(int column, string name)
     {
         if (!Exists(column))
-            return new JobResult.Term(name, null, null, null, null, null);
+            return JobResult.Term.Hide(name);
         var error = HasErrors ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
         if (error is not (> 0 and < double.PositiveInfinity))
             return new JobResult.Term(name, Read(column), null, null, null, null);
@@ -211,6 +238,12 @@ internal sealed class Estimates
 
     private static double CountErrors(double change, double variance) =>
         variance > 0 ? Math.Abs(change) / Math.Sqrt(variance) : 0;
+
+    private static Contrast[] ListTerms(FitMethod method, Fit fit)
+    {
+        Contrast[] columns = [.. Enumerable.Range(0, method.Columns).Select(column => Unscale(method, fit, column))];
+        return method.Likelihood?.ListTerms(columns, fit.Moments!) ?? columns;
+    }
 
     private static Contrast Unscale(FitMethod method, Fit fit, int column)
     {

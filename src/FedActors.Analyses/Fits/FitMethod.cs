@@ -47,6 +47,14 @@ internal sealed record FitMethod(Family? Family, int Columns)
     /// fit are its weights.</summary>
     public SecondOrderModel? Model { get; init; }
 
+    /// <summary>Null if the fit has one parameter for each column.</summary>
+    public ILikelihood? Likelihood { get; init; }
+
+    /// <summary>Whether the outcome is one of several classes. A fit then needs a <see cref="Likelihood"/>.</summary>
+    public bool HasClasses { get; init; }
+
+    public int Parameters => Likelihood?.Parameters ?? Columns;
+
     /// <summary>The ridge penalty of the weights of <see cref="Model"/>.</summary>
     public double L2 { get; init; }
 
@@ -66,16 +74,19 @@ internal sealed record FitMethod(Family? Family, int Columns)
 
     public WeightKind Weights { get; init; }
 
-    public bool IsCox => Family is null && Model is not SoftmaxRegression;
+    public bool IsCox => Family is null && !HasClasses && Model is not SoftmaxRegression;
 
     public bool IsGaussian => Family is Family.Gaussian;
 
     /// <summary>Whether adding a constant to a column changes no slope.</summary>
-    public bool MayCentre => HasIntercept || HasOwnIntercepts || IsCox;
+    public bool MayCentre => HasIntercept || HasOwnIntercepts || IsCox || HasThresholds;
+
+    /// <summary>Whether thresholds take the place of the intercept.</summary>
+    public bool HasThresholds { get; init; }
 
     public int MostSums => IsNegativeBinomial || IsFirth ? 2 * MostInSearch + 3 : MostInSearch + 2;
 
-    public Objective Objective => Minimise(Columns);
+    public Objective Objective => Minimise(Parameters);
 
     public CoxRegression CoxModel => new(Columns) { IsBreslow = IsBreslow };
 
@@ -142,6 +153,8 @@ internal sealed record FitMethod(Family? Family, int Columns)
     {
         if (Model is not null)
             return Derivatives.Compute(Model, point, prepared);
+        if (Likelihood is not null)
+            return Likelihood.Differentiate(prepared, point);
         if (IsCox)
             return Derivatives.Compute(CoxModel, point, prepared);
         return Derivatives.Compute(FindFamily(fit, point), point[..Columns], prepared);

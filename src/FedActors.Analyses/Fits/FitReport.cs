@@ -17,6 +17,9 @@ internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, 
 
     private const int MostNamed = 12;
 
+    /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
+    public bool IsPooled { get; init; }
+
     private FitStatus Status => estimates.Search.Status;
 
     /// <summary>The first names, in quotes.</summary>
@@ -55,6 +58,8 @@ internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, 
         };
         if (fit.FirstTheta > 0)
             yield return "They treat the estimated theta as known.";
+        if (IsPooled)
+            yield break;
         var hasPValues = Status != FitStatus.Given || estimates.IsConverged;
         var subject = hasPValues && !estimates.IsPenalised ? "intervals and two-sided p-values" : "intervals";
         yield return $"The 95 % {subject} {(method.IsGaussian ? "use Student's t" : "are Wald's")}.";

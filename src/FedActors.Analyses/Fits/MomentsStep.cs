@@ -99,7 +99,9 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
                 Family.Binomial when mean is > 0 and < 1 && !moments.HasOffsets => PortableMath.Log(mean / (1 - mean)),
                 _ => 0,
             };
-        return search;
+        return method.Likelihood is { } own
+            ? Search.Begin(own.Parameters) with { Point = own.Begin(search.Point) }
+            : search;
     }
 
     private bool IsCentred(int column) => method.MayCentre && !(method.HasIntercept && column == 0);

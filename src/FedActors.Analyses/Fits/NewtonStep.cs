@@ -5,7 +5,7 @@ namespace FedActors.Analyses.Fits;
 /// <summary>One step of Newton's method: the loss, the gradient and the Hessian at the proposed point.</summary>
 internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
 {
-    public int Length => RowCounts.Length + Derivatives.Measure(method.Columns);
+    public int Length => RowCounts.Length + Derivatives.Measure(method.Parameters);
 
     private bool IsFirst => fit.Search!.Sums == 0;
 
@@ -21,7 +21,8 @@ internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
     {
         if (totals is null)
             return method.Advance(fit, sums: null, FitStage.Newton);
-        var sums = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Columns);
+        var sums = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Parameters);
+        sums = method.Likelihood?.Stabilise(sums, fit.Search!.Propose()) ?? sums;
         var next = method.Advance(fit, sums, FitStage.Newton);
         if (!IsFirst)
             return next;

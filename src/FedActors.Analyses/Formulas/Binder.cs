@@ -15,7 +15,10 @@ namespace FedActors.Analyses.Formulas;
 /// FA-1070 with the place of a fault.</summary>
 internal sealed class Binder(Source source, DataDictionary dictionary)
 {
-    private const int MostLevels = 50;
+    public const int MostLevels = 50;
+
+    // Variables that use each other twice could double the work with each line.
+    private const int LargestSize = 20_000;
 
     private static readonly Dictionary<string, Func<double, double>> Functions = new()
     {
@@ -42,8 +45,41 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
 
     public Source Source => source;
 
-    public Expression Bind(Syntax syntax) =>
-        (syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax)) with { Name = $"{syntax}" };
+    public DataDictionary Dictionary => dictionary;
+
+    private CategoryBinder Categories => new(this);
+
+    public Expression Bind(Syntax syntax)
+    {
+        var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
+        if (expression.Size > LargestSize)
+            throw source.Refuse(
+                syntax, $"With its variables, the text has more than {LargestSize} parts.", "Shorten it.");
+        var computes = syntax is { IsCall: true, Token.Text: not ("(" or "I" or "factor" or "as.factor") };
+        return expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
+    }
+
+    /// <summary>An expression or a spline.</summary>
+    public Variable BindTerm(Syntax syntax)
+    {
+        if (syntax.IsName && dictionary.Find(syntax.Token.Text) is DerivedColumn { Spline: { } known } named)
+            return new Variable(named.Value with { Name = $"{syntax}", IsOwn = false }, known);
+        if (!syntax.Calls("ns"))
+            return new Variable(Bind(syntax));
+        var (input, spline) = BindSpline(syntax);
+        return new Variable(input with { Name = $"{syntax}", IsOwn = true }, spline);
+    }
+
+    /// <summary>The value of <c>ifelse</c>.</summary>
+    public static double Choose(double[] parts) => parts[0] switch
+    {
+        1 => parts[1],
+        0 => parts[2],
+        _ => double.NaN,
+    };
+
+    /// <summary>A constant as the name of a level.</summary>
+    public static string ReadText(Syntax value) => value.IsCall ? $"{value}" : value.Token.Text;
 
     /// <summary>An expression that arithmetic can use: anything but a category.</summary>
     public Expression BindNumber(Syntax syntax)
@@ -72,9 +108,9 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
             return expression with { Kind = ValueKind.Category, Levels = ["0", "1"], Column = null };
         if (expression.Kind != ValueKind.Number)
             return expression;
-        var values = Cuts.ListValues(expression.Column, MostLevels) ?? throw source.Refuse(at,
+        var values = expression.Outcomes ?? Cuts.ListValues(expression.Column, MostLevels) ?? throw source.Refuse(at,
             $"'{expression.Name}' is a number, but a category is needed here.",
-            "Compare it with a value, as in I(age >= 80). Or declare it with a range of at most "
+            "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
             + $"{MostLevels} steps, or as a category.");
         var levels = Expression.Combine(ValueKind.Category,
             value => double.IsNaN(value[0]) ? double.NaN : Array.IndexOf(values, value[0]), expression);
@@ -86,6 +122,8 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         if (!syntax.IsName)
             throw source.Refuse(syntax, $"The text needs a column here, but has '{syntax}'.");
         var name = syntax.Token.Text;
+        if (dictionary.Find(name) is DerivedColumn { Spline: not null })
+            throw source.Refuse(syntax, $"'{name}' is a spline, so it can only be a term of a formula.");
         if (dictionary.Find(name) is { Type: not ColumnType.File } column)
             return column;
         if (DataDictionary.IsReserved(name))
@@ -97,8 +135,15 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
             nearest is null ? null : $"Did you mean '{nearest}'?");
     }
 
-    /// <summary>Reads <c>ns(column, knots = c(...), Boundary.knots = c(low, high))</c>.</summary>
-    public (Expression Input, NaturalSpline Spline) BindSpline(Syntax call)
+    /// <summary>The declarations of the columns that an expression reads. A variable with a step stands for itself.
+    /// </summary>
+    public IEnumerable<DeclaredColumn> ListDeclared(Expression expression) =>
+        expression.Column is { Step: not null } own
+        ? [own]
+        : expression.Columns.Select(column => dictionary.Find(column)!);
+
+    // Reads ns(column, knots = c(...), Boundary.knots = c(low, high)).
+    private (Expression Input, NaturalSpline Spline) BindSpline(Syntax call)
     {
         const string Form = "Write ns(age, knots = c(60, 75), Boundary.knots = c(40, 90)). Knots cannot follow from "
             + "the patients, so df is not supported.";
@@ -135,14 +180,21 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         var constant = leaf.IsName ? double.NaN : double.Parse(leaf.Token.Text, CultureInfo.InvariantCulture);
         if (double.IsInfinity(constant))
             throw source.Refuse(leaf, $"{leaf.Token.Text} is too large.");
-        return Expression.Combine(ValueKind.Number, _ => constant);
+        return Expression.Combine(ValueKind.Number, _ => constant) with
+        {
+            Range = new ValueRange(constant, constant),
+            Outcomes = leaf.IsName ? [] : [constant],
+            IsOwn = true,
+        };
     }
 
     private Expression BindCall(Syntax call) => call.Token.Text switch
     {
         "(" or "I" => Bind(RequireArguments(call, 1)[0]),
-        "factor" or "as.factor" => BindCategory(RequireArguments(call, 1)[0]),
+        "factor" or "as.factor" => Categories.BindFactor(call),
+        "cut" => Categories.BindCut(call),
         "is.na" => BindIsMissing(call),
+        "ifelse" when CategoryBinder.GivesText(call) => Categories.BindTexts(call),
         "ifelse" => BindChoice(call),
         "[" => BindSplineColumn(call),
         "%in%" => BindList(call),
@@ -156,17 +208,40 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         "*" => Compute(call, 2, x => x[0] * x[1]),
         "/" => Compute(call, 2, x => x[0] / x[1]),
         "^" => Compute(call, 2, x => Math.Pow(x[0], x[1])),
+        "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), picks: true),
+        "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
         var sign when Mirrored.ContainsKey(sign) => BindComparison(call),
         var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
         var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
-            $"Functions of a row are: I, factor, is.na, ifelse, {string.Join(", ", Functions.Keys)}. In a formula, ns, "
-            + "offset and strata are terms of their own."),
+            $"Functions of a row are: I, factor, cut, is.na, ifelse, pmin, pmax, {string.Join(", ", Functions.Keys)}. "
+            + "In a formula, ns, offset and strata are terms of their own."),
     };
 
-    private Expression Compute(Syntax call, int arguments, Func<double[], double> function)
+    // "picks" says that the result is one of the arguments.
+    private Expression Compute(Syntax call, int arguments, Func<double[], double> function, bool picks = false)
     {
         var parts = Array.ConvertAll(RequireArguments(call, arguments), BindNumber);
-        return Expression.Combine(ValueKind.Number, function, parts) with { HasArithmetic = true };
+        var steps = parts.Where(part => part.Outcomes is null).Select(part => part.Step).Distinct().ToList();
+        return Expression.Combine(ValueKind.Number, function, parts) with
+        {
+            HasArithmetic = true,
+            Range = ValueRange.Follow(function, Array.ConvertAll(parts, part => part.Range)),
+            Step = picks && steps is [var only] ? only : null,
+            Outcomes = ListOutcomes(function, parts),
+        };
+    }
+
+    // Only exact results can name a level on every platform.
+    private static double[]? ListOutcomes(Func<double[], double> function, Expression[] parts)
+    {
+        if (Array.Exists(parts, part => part.Outcomes is null))
+            return null;
+        IEnumerable<double[]> cases = [[]];
+        foreach (var part in parts)
+            cases = cases.SelectMany(
+                _ => part.Outcomes!.Append(double.NaN), double[] (before, next) => [.. before, next]);
+        double[] values = [.. cases.Select(function).Where(double.IsFinite).Distinct().Order()];
+        return values.Length <= MostLevels && Array.TrueForAll(values, value => value == (float)value) ? values : null;
     }
 
     private Expression BindIsMissing(Syntax call)
@@ -178,20 +253,14 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
     private Expression BindChoice(Syntax call)
     {
         BindCondition(RequireArguments(call, 3)[0]);
-        return Compute(call, 3, x => x[0] switch
-        {
-            1 => x[1],
-            0 => x[2],
-            _ => double.NaN,
-        });
+        return Compute(call, 3, Choose, picks: true);
     }
 
     private Expression BindSplineColumn(Syntax call)
     {
         var arguments = RequireArguments(call, 2);
-        if (!arguments[0].Calls("ns"))
+        if (BindTerm(arguments[0]) is not (var input, { } spline))
             throw source.Refuse(call.Token.At, "Only a spline has several columns.");
-        var (input, spline) = BindSpline(arguments[0]);
         if (!int.TryParse(arguments[1].Token.Text, out var column) || column < 1 || column > spline.Columns)
             throw source.Refuse(arguments[1], $"The spline has the columns 1 to {spline.Columns}.");
         return Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
@@ -214,7 +283,7 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
             Array.Reverse(sides);
             sign = Mirrored[sign];
         }
-        var column = BindColumn(sides[0]);
+        var column = BindCompared(sides[0]);
         if (column.Type != ColumnType.Number && sign is not ("==" or "!="))
             throw source.Refuse(sides[1], $"'{column.Name}' is not a number, so its values have no order.",
                 "Use ==, != or %in%.");
@@ -233,27 +302,30 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
     private Expression BindList(Syntax call)
     {
         var sides = RequireArguments(call, 2);
-        var column = BindColumn(sides[0]);
+        var column = BindCompared(sides[0]);
         var values = ListItems(sides[1]).Select(item => ReadValue(column, item)).ToHashSet();
         return Expression.Combine(ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.Read(column));
     }
 
-    // A single value is a list too.
-    private Syntax[] ListItems(Syntax list) =>
+    // A computed category has only its levels, so a comparison with it makes no new cut.
+    private DeclaredColumn BindCompared(Syntax side)
+    {
+        if (!side.IsCall || Bind(side) is not { Kind: ValueKind.Category } category)
+            return BindColumn(side);
+        return DerivedColumn.Declare(new Definition(category.Name, category.Name), new Variable(category));
+    }
+
+    /// <summary>The values of <c>c(...)</c>. A single value is a list too.</summary>
+    public Syntax[] ListItems(Syntax list) =>
         list.Calls("c") ? RequireArguments(list, Math.Max(1, list.Arguments.Length)) : [list];
 
     private double ReadValue(DeclaredColumn column, Syntax value)
     {
         if (column.Type == ColumnType.Number)
             return ReadCut(column, value);
-        var text = value.IsCall ? $"{value}" : value.Token.Text;
         if (column.Type == ColumnType.Boolean)
-            return text switch
-            {
-                "TRUE" or "true" or "1" => 1,
-                "FALSE" or "false" or "0" => 0,
-                _ => throw source.Refuse(value, $"The text needs TRUE or FALSE here, but has '{text}'."),
-            };
+            return ReadTruth(value);
+        var text = ReadText(value);
         if (value.IsName)
             throw source.Refuse(value, $"The text needs a value in quotes here, but has '{text}'.");
         if (column.Values.Contains(text))
@@ -264,7 +336,16 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         throw source.Refuse(value, what, $"The values are: {string.Join(", ", column.Values)}.");
     }
 
-    private double ReadCut(DeclaredColumn column, Syntax value)
+    /// <summary>1 or 0.</summary>
+    public double ReadTruth(Syntax value) => ReadText(value) switch
+    {
+        "TRUE" or "true" or "1" => 1,
+        "FALSE" or "false" or "0" => 0,
+        var text => throw source.Refuse(value, $"The text needs TRUE or FALSE here, but has '{text}'."),
+    };
+
+    /// <summary>A multiple of the column's step.</summary>
+    public double ReadCut(DeclaredColumn column, Syntax value)
     {
         var isNegative = value.Calls("-") && value.Arguments.Length == 1;
         var digits = isNegative ? value.Arguments[0] : value;

@@ -11,6 +11,10 @@ internal static class Cuts
     /// <summary>Why a job may not cut the column at this number; null if it may. The fault has no place.</summary>
     public static Fault? Check(DeclaredColumn column, string number)
     {
+        if (column is DerivedColumn { Type: ColumnType.Number, Step: null })
+            return new Fault(FormulaFaults.ExpressionRefused,
+                $"The variable '{column.Name}' has no step, so a job cannot cut it.", "",
+                "Add step = 1, or another step, to its definition.");
         if (ToDecimal($"{column.Step:R}") is not (> 0 and var step))
             return new Fault(FormulaFaults.ExpressionRefused,
                 $"The dictionary gives '{column.Name}' no step, so a job cannot cut this column.", "",

@@ -39,6 +39,9 @@ internal sealed record DesignColumn(Term? Term, ImmutableArray<DesignFactor> Fac
     public string Name => Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
 }
 
+/// <summary>One value for a variable, such as the same treatment for all patients.</summary>
+internal sealed record Assignment(Variable Variable, double Value);
+
 /// <summary>Turns rows into the columns of a formula.</summary>
 internal sealed class Design
 {
@@ -77,19 +80,23 @@ internal sealed class Design
 
     public ImmutableArray<DesignColumn> Columns { get; }
 
+    /// <summary>The levels of a category that patients have.</summary>
+    public ImmutableArray<int> ListLevels(Variable variable) => _levelsOf(variable);
+
     /// <summary>A condition that holds for these levels of a category.</summary>
     public static string WriteMembership(Variable variable, IEnumerable<int> levels)
     {
         var value = variable.Value;
-        var isText = value.Column is not null;
+        var isText = value.Column is not null || value.HasArithmetic || value.IsOwn;
         var names = levels.Select(level => isText ? Syntax.QuoteText(value.Levels[level]) : value.Levels[level]);
-        var column = Syntax.QuoteName(value.Columns[0]);
+        var column = isText ? value.Name : Syntax.QuoteName(value.Columns[0]);
         return names.ToList() is [var only] ? $"{column} == {only}" : $"{column} %in% c({string.Join(", ", names)})";
     }
 
     /// <summary>All columns of these records, row after row.</summary>
     /// <param name="records">They have a value in every variable.</param>
-    public double[] Evaluate(Records records)
+    /// <param name="assigned">A value that every record gets instead of its own; null for none.</param>
+    public double[] Evaluate(Records records, Assignment? assigned = null)
     {
         var width = Columns.Length;
         var matrix = new double[checked(records.Rows.Length * width)];
@@ -99,7 +106,10 @@ internal sealed class Design
         {
             var variable = uses.Key;
             var places = uses.ToList();
-            foreach (var (row, value) in variable.Value.Evaluate(records).Index())
+            var values = variable.Value.Evaluate(records);
+            if (variable == assigned?.Variable)
+                Array.Fill(values, assigned.Value);
+            foreach (var (row, value) in values.Index())
             {
                 var basis = variable.Spline?.Evaluate(value);
                 foreach (var (column, factor) in places)

@@ -42,13 +42,43 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
     /// <summary>The declaration, if the expression is only a column.</summary>
     public DeclaredColumn? Column { get; init; }
 
-    /// <summary>Whether it computes with columns. Arithmetic can single out a patient, so an officer reads it.
-    /// </summary>
+    /// <summary>Whether it can lack a value although all its columns have one.</summary>
     public bool HasArithmetic { get; init; }
+
+    /// <summary>Whether its own text has a number, a comparison or arithmetic. The name of a variable has none.
+    /// </summary>
+    public bool IsOwn { get; init; }
+
+    /// <summary>The operations for one row, including those of its variables.</summary>
+    public long Size { get; init; } = 1;
+
+    /// <summary>For a number that only picks among columns and constants: the step of these columns. Else null.
+    /// </summary>
+    public double? Step { get; init; }
+
+    /// <summary>For a number that follows from conditions and constants: all its values, ascending. Else null.
+    /// </summary>
+    public double[]? Outcomes
+    {
+        get => IsYesOrNo ? [0, 1] : field;
+        init;
+    }
+
+    /// <summary>The values that it can have. Those of a category are the numbers of its levels.</summary>
+    public ValueRange Range
+    {
+        get => Kind switch
+        {
+            ValueKind.Number => field,
+            ValueKind.Category => new ValueRange(0, Levels.Length - 1),
+            _ => ValueRange.YesOrNo,
+        };
+        init;
+    } = ValueRange.Any;
 
     public bool IsYesOrNo => Kind is ValueKind.Boolean or ValueKind.Condition;
 
-    /// <summary>A declared column. The type must not be file.</summary>
+    /// <summary>A declared column or a variable. The type must not be file.</summary>
     public static Expression Read(DeclaredColumn declared)
     {
         var expression = declared.Type switch
@@ -57,12 +87,16 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
             ColumnType.Boolean => new Expression(ValueKind.Boolean, table => table.Find(declared.Name)!.Number),
             _ => new Expression(ValueKind.Number, table => table.Find(declared.Name)!.Number),
         };
+        expression = declared is DerivedColumn { Value: var value }
+            ? value with { Kind = expression.Kind, IsOwn = false, HasArithmetic = true }
+            : expression with { Columns = [declared.Name] };
         return expression with
         {
             Name = Syntax.QuoteName(declared.Name),
             Levels = declared.Values,
-            Columns = [declared.Name],
             Column = declared,
+            Step = declared.Step,
+            Range = new(declared.Minimum ?? double.NegativeInfinity, declared.Maximum ?? double.PositiveInfinity),
         };
     }
 
@@ -75,6 +109,8 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
             Levels = kind == ValueKind.Condition ? ["FALSE", "TRUE"] : [],
             Columns = [.. parts.SelectMany(part => part.Columns).Distinct()],
             HasArithmetic = parts.Any(part => part.HasArithmetic),
+            IsOwn = parts.Any(part => part.IsOwn),
+            Size = 1 + parts.Sum(part => part.Size),
         };
 
         Func<int, double> Bind(Table table)

@@ -9,6 +9,8 @@ namespace FedActors.Analyses.Formulas;
 /// <param name="Terms">In R's order: main effects first, then interactions.</param>
 internal sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Term> Terms)
 {
+    public const string RandomIntercept = "(1 | hospital)";
+
     private const string Example = "Write the outcome, ~ and the terms: died ~ arm * sex + log(crp + 1).";
 
     /// <summary>The whole formula as R writes it.</summary>
@@ -23,6 +25,9 @@ internal sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Te
 
     /// <summary>Whether the formula has <c>strata(hospital)</c>.</summary>
     public required bool HasHospitalStrata { get; init; }
+
+    /// <summary>Whether the formula has <see cref="RandomIntercept"/>.</summary>
+    public required bool HasRandomIntercept { get; init; }
 
     public IEnumerable<Variable> Variables => Terms.SelectMany(term => term.Variables).Distinct();
 
@@ -47,8 +52,29 @@ internal sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Te
             Offsets = [.. reader.Offsets.DistinctBy(offset => offset.Name)],
             Strata = [.. reader.Strata.DistinctBy(stratum => stratum.Name)],
             HasHospitalStrata = reader.HasHospitalStrata,
+            HasRandomIntercept = reader.HasRandomIntercept,
         };
     }
+
+    /// <summary>Whether this is the other formula, without some of its terms, offsets or strata.</summary>
+    public bool IsPartOf(Formula other) => $"{Response}" == $"{other.Response}" && HasIntercept == other.HasIntercept
+        && !ListParts().Except(other.ListParts()).Any();
+
+    private IEnumerable<string> ListParts() =>
+    [
+        .. Terms.Select(term => string.Join(':', term.Variables.Select(one => one.Name).Order(StringComparer.Ordinal))),
+        .. Offsets.Select(offset => $"offset({offset.Name})"),
+        .. Strata.Select(stratum => $"strata({stratum.Name})"),
+        .. HasHospitalStrata ? ["strata(hospital)"] : Array.Empty<string>(),
+        .. HasRandomIntercept ? [RandomIntercept] : Array.Empty<string>(),
+    ];
+
+    /// <summary>This formula, for an analysis without random effects.</summary>
+    /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
+    public Formula RequireFixed() => HasRandomIntercept
+        ? throw Refuse($"This formula cannot have {RandomIntercept}.",
+            "Write strata(hospital). A random intercept needs family = gaussian, binomial or poisson, and no noise.")
+        : this;
 
     /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>
     public FaultException Refuse(string what, string fix) => Binder.Source.Refuse(Response, what, fix);

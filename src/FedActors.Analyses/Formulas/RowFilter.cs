@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
@@ -27,7 +28,9 @@ public sealed class RowFilter
 
     /// <summary>The filter of a job.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static RowFilter Parse(JobContext job) => Parse(job.Where, new DataDictionary(job.Dictionary));
+    public static RowFilter Parse(JobContext job) => job.Settings.Population is null or { Unit: "", Step: null }
+        ? Parse(job.Where, job.Columns)
+        : throw SettingFault.Forbid("population", "a population has no unit and no step");
 
     /// <param name="text">Empty to keep every row.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>

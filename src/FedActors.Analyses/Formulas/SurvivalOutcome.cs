@@ -21,10 +21,12 @@ internal sealed record SurvivalOutcome(Expression? Start, Expression Time, Expre
         var start = arguments.Length == 3 ? MergeTies(binder.BindNumber(arguments[0])) : null;
         var status = binder.BindCategory(arguments[^1]);
         // Nothing but the dictionary says which value means censored. R would guess for the codes 1 and 2.
-        if (status.Kind == ValueKind.Category && status.Column is null && status.Levels[0] != "0")
+        var hasCodes = status.Levels.All(level => double.TryParse(level, CultureInfo.InvariantCulture, out _));
+        if (status.Column is null or DerivedColumn && hasCodes && status.Levels[0] != "0")
             throw binder.Source.Refuse(arguments[^1], $"The codes of '{status.Name}' do not begin with 0 for censored.",
                 $"Say which value is the event: {status.Name} == {status.Levels[^1]}.");
-        if (status.Levels.Length < (status.Column is null ? 2 : 3))
+        var isIndicator = status.Kind == ValueKind.Condition || hasCodes && status.Column is null or DerivedColumn;
+        if (status.Levels.Length < (isIndicator ? 2 : 3))
             throw binder.Source.Refuse(arguments[^1], $"Nothing says which value of '{status.Name}' is the event.",
                 $"Compare it with that value: {status.Name} == '{status.Levels.LastOrDefault()}'.");
         return new SurvivalOutcome(start, MergeTies(binder.BindNumber(arguments[^2])), status);

@@ -39,28 +39,36 @@ internal sealed partial record Syntax(Token Token)
     public bool Calls(string function) => IsCall && Token.Text == function;
 
     /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
-    public override string ToString()
+    public override string ToString() => Write(_ => null);
+
+    /// <inheritdoc cref="ToString"/>
+    /// <param name="rename">Gives the words for a name, or for a sign; null to keep it.</param>
+    public string Write(Func<Token, string?> rename)
     {
-        var text = IsCall ? WriteCall() : WriteLeaf();
+        var text = IsCall ? WriteCall(rename) : WriteLeaf(rename);
         return Label.Length == 0 ? text : $"{Label} = {text}";
     }
 
-    private string WriteLeaf() => Token.Kind switch
+    private string WriteLeaf(Func<Token, string?> rename) => Token.Kind switch
     {
-        TokenKind.Name => QuoteName(Token.Text),
+        TokenKind.Name => rename(Token) ?? QuoteName(Token.Text),
         TokenKind.Text => QuoteText(Token.Text),
         _ => WriteNumber(double.Parse(Token.Text, CultureInfo.InvariantCulture)),
     };
 
-    private string WriteCall() => (Token.Text, Arguments) switch
+    private string WriteCall(Func<Token, string?> rename)
     {
-        _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", Arguments)})",
-        ("(", [var inner]) => $"({inner})",
-        ("[", [var matrix, var column]) => $"{matrix}[, {column}]",
-        (var sign, [var only]) => $"{sign}{only}",
-        ("/" or "^" or ":", _) => string.Join(Token.Text, Arguments),
-        _ => string.Join($" {Token.Text} ", Arguments),
-    };
+        string[] arguments = [.. Arguments.Select(argument => argument.Write(rename))];
+        return (Token.Text, arguments) switch
+        {
+            _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", arguments)})",
+            ("(", [var inner]) => $"({inner})",
+            ("!", [var only]) => $"{rename(Token) ?? Token.Text}{only}",
+            (var sign, [var only]) => $"{sign}{only}",
+            ("/" or "^" or ":", _) => string.Join(Token.Text, arguments),
+            _ => string.Join($" {rename(Token) ?? Token.Text} ", arguments),
+        };
+    }
 
     // R writes up to 15 digits, with an exponent only if that is shorter.
     private static string WriteNumber(double number)
@@ -68,7 +76,11 @@ internal sealed partial record Syntax(Token Token)
         var scientific = number.ToString("0.##############e+00", CultureInfo.InvariantCulture);
         var plain = number.ToString("0.##############################", CultureInfo.InvariantCulture);
         var isLost = number is > 0 and < 1e-15;
-        return plain.Length <= scientific.Length && !isLost ? plain : scientific;
+        var rounded = plain.Length <= scientific.Length && !isLost ? plain : scientific;
+        // R writes 15 digits. But two numbers must never have the same text.
+        return double.Parse(rounded, CultureInfo.InvariantCulture) == number
+            ? rounded
+            : number.ToString("R", CultureInfo.InvariantCulture).ToLowerInvariant();
     }
 
     [GeneratedRegex(@"^\p{L}[\w.]*\z")]

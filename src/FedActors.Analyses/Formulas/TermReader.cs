@@ -21,6 +21,8 @@ internal sealed class TermReader(Binder binder, Syntax response)
 
     public bool HasHospitalStrata { get; private set; }
 
+    public bool HasRandomIntercept { get; private set; }
+
     public List<Expression> Offsets { get; } = [];
 
     public List<Variable> Strata { get; } = [];
@@ -44,6 +46,8 @@ internal sealed class TermReader(Binder binder, Syntax response)
             Offsets.Add(binder.BindNumber(binder.RequireArguments(syntax, 1)[0]));
         else if (syntax.Calls("strata"))
             ReadStrata(syntax);
+        else if ($"{syntax}".Equals(Formula.RandomIntercept, StringComparison.OrdinalIgnoreCase))
+            HasRandomIntercept = true;
         else
             return Expand(syntax);
         return [];
@@ -82,8 +86,8 @@ internal sealed class TermReader(Binder binder, Syntax response)
         if (syntax.Calls("^"))
             return Raise(syntax);
         if (syntax.Calls("|"))
-            throw binder.Source.Refuse(syntax.Token.At, "Random effects are not supported: they reveal hospitals.",
-                "Write strata(hospital), or set by-hospital = on. For a condition, write I(a | b).");
+            throw binder.Source.Refuse(syntax.Token.At, "The only random effect is the hospital's intercept.",
+                $"Write + {Formula.RandomIntercept}. For a condition, write I(a | b).");
         if (syntax.Token.Text is not ("(" or "+" or "-" or ":" or "*") || syntax is { Token.Text: "-", Arguments: [_] })
             throw binder.Source.Refuse(syntax.Token.At, $"'{syntax.Token.Text}' does not join terms.",
                 "Put a computation or a comparison into I(), as in I(age / 10) or I(age >= 80).");
@@ -134,18 +138,10 @@ internal sealed class TermReader(Binder binder, Syntax response)
             return known;
         if (name.Equals($"{response}", StringComparison.OrdinalIgnoreCase))
             throw binder.Source.Refuse(syntax, $"'{name}' is the outcome, so it cannot be a term.", "Remove the term.");
-        var variable = BindVariable(syntax) with { At = syntax.At };
+        var variable = binder.BindTerm(syntax) with { At = syntax.At };
         if (variable.Value.Columns.IsEmpty)
             throw binder.Source.Refuse(syntax, $"The term '{name}' reads no column.");
         _variables.Add(variable);
         return _variables.Count - 1;
-    }
-
-    private Variable BindVariable(Syntax syntax)
-    {
-        if (!syntax.Calls("ns"))
-            return new Variable(binder.Bind(syntax));
-        var (input, spline) = binder.BindSpline(syntax);
-        return new Variable(input with { Name = $"{syntax}" }, spline);
     }
 }

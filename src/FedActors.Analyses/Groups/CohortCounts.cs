@@ -72,13 +72,18 @@ internal sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>For each rule for values: those who break it.</summary>
     public double[] Wrong => numbers[WrongAt..CellsAt];
 
+    /// <inheritdoc cref="Selection.Joint"/>
+    public double[] Joint => numbers[JointAt..WatchedAt];
+
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
     private int WrongAt => UncomputableAt + selection.Needed.Count;
 
     private int CellsAt => WrongAt + selection.ValueRules.Count;
 
-    private int WatchedAt => CellsAt + (int)selection.Groupings.Sum(grouping => grouping.Cells);
+    private int JointAt => CellsAt + (int)selection.Groupings.Sum(grouping => grouping.Cells);
+
+    private int WatchedAt => JointAt + selection.Joint.Length;
 
     /// <summary>The length of <see cref="Count"/>.</summary>
     public static int Measure(Selection selection) =>
@@ -105,6 +110,7 @@ internal sealed class CohortCounts(Selection selection, double[] numbers)
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => CountWhere(used, rule.IsWrong)),
             .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
+            .. selection.Joint.Count(used),
             .. watched.SelectMany(counts => counts),
         ];
     }

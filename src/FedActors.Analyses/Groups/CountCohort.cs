@@ -3,7 +3,6 @@ using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -32,10 +31,10 @@ internal sealed class CountCohort : IAnalysis
         {
             Columns = [.. _filtered.Union(selection.Columns)],
             Sums = [CountGroups.Sums],
-            HasArithmetic = selection.Needed.Any(value => value.HasArithmetic),
+            Expressions = selection.Expressions,
             IsExact = true,
         };
-        selection.Watch(new DataDictionary(job.Dictionary), reached ?? Limits.Columns);
+        selection.Watch(job.Columns, reached ?? Limits.Columns);
     }
 
     public Disclosure Limits { get; }

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -11,16 +12,19 @@ namespace FedActors.Analyses.Groups;
 /// The first part of a training or a description. Without noise, it adds the groups of the inputs and the target to
 /// the sum of <see cref="CountCohort"/>. The <see cref="SmallGroupRule"/> then decides what later sums may ask. Later
 /// parts find this in the <see cref="AllowedGroups"/>.
-/// With noise, nothing is counted or refused.
+/// For a training with noise, nothing is counted or refused.
 /// </summary>
 public sealed class CountGroups(JobInputs inputs) : IAnalysis
 {
     /// <inheritdoc cref="Disclosure.Sums"/>
     internal const string Sums = "counts of patients in each group";
 
-    public Disclosure Limits { get; } = inputs.Job.HasNoise
-        ? new(MostRounds: 0) { Columns = ReachedColumns.List(inputs) }
-        : new(MostRounds: 1) { Columns = ReachedColumns.List(inputs), Sums = [Sums] };
+    public Disclosure Limits { get; } = new(MostRounds: inputs.Job.HasNoise ? 0 : 1)
+    {
+        Columns = ReachedColumns.List(inputs),
+        Variables = ReachedColumns.ListVariables(inputs),
+        Sums = inputs.Job.HasNoise ? [] : [Sums],
+    };
 
     internal CountCohort Cohort =>
         field ??= new CountCohort(inputs.Job, UsableRows.Select(inputs), Limits.Columns) { ImputesValues = true };
@@ -57,7 +61,9 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
     {
         if (job.Where.Length == 0)
             return result;
-        return result.Explain($"Patients were selected by: {job.Where}.") with { Where = job.Where };
+        var filter = RowFilter.Parse(job).Text;
+        var label = job.Settings.Population is { Label: not "" and var own } ? $"{own}: " : "";
+        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = job.Where };
     }
 
     // For an open model, the next sum says more about the cause of an empty cohort.

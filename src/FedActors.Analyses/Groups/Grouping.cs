@@ -20,20 +20,30 @@ internal sealed record Grouping(string Key, params Variable[] Variables)
     public double[] Count(Records records)
     {
         var counter = new PatientCounter((int)Cells);
-        var values = Array.ConvertAll(Variables, variable => variable.Value.Evaluate(records));
+        var visit = Bind(records, (i, cell) => counter.Add(cell, records.Patients[i]));
         for (var i = 0; i < records.Rows.Length; i++)
-            Add(i, place: 0, cell: 0);
+            visit(i);
         return counter.Counts;
+    }
+
+    /// <summary>Gives a function that finds the groups of a record. A record with a gap is in no group.</summary>
+    /// <param name="found">Gets the place of the record, and one of its groups.</param>
+    public Action<int> Bind(Records records, Action<int, int> found)
+    {
+        var values = Array.ConvertAll(Variables, variable => variable.Value.Evaluate(records));
+        return i => Add(i, place: 0, cell: 0);
 
         void Add(int i, int place, int cell)
         {
             if (place == Variables.Length)
             {
-                counter.Add(cell, records.Patients[i]);
+                found(i, cell);
                 return;
             }
             var variable = Variables[place];
             var value = values[place][i];
+            if (double.IsNaN(value))
+                return;
             var first = cell * CountClasses(variable);
             if (variable.HasLevels || variable.Spline is not null)
             {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
-using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Groups;
@@ -15,9 +14,10 @@ internal static class ReachedColumns
     {
         var job = inputs.Job;
         var preparation = inputs.Preparation;
-        var dictionary = new DataDictionary(job.Dictionary);
+        var dictionary = job.Columns;
         var columns = RowFilter.Parse(job).Columns.ToList();
-        foreach (var column in preparation.ListColumns().Where(column => column != InputPlan.AllColumns))
+        var listed = dictionary.AddSources(preparation.ListColumns().Where(column => column != InputPlan.AllColumns));
+        foreach (var column in listed.Where(column => dictionary.Find(column) is not DerivedColumn))
             columns.Add(dictionary.Find(column)?.Name ?? column);
         foreach (var entry in job.Dictionary)
         {
@@ -29,4 +29,9 @@ internal static class ReachedColumns
         }
         return [.. columns.Distinct(StringComparer.OrdinalIgnoreCase)];
     }
+
+    /// <inheritdoc cref="Core.Steps.Disclosure.Variables"/>
+    public static ImmutableArray<string> ListVariables(JobInputs inputs) =>
+        [.. inputs.Preparation.ListColumns().Select(inputs.Job.Columns.Find).OfType<DerivedColumn>().Select(
+            one => one.Name)];
 }

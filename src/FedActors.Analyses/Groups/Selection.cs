@@ -51,6 +51,12 @@ internal sealed class Selection
     /// <summary>The time until the <see cref="Outcome"/>; null unless that is an event of survival.</summary>
     public Expression? Time { get; set; }
 
+    /// <summary>Pairs of groups that the first sum counts. A small one does not end the job.</summary>
+    public JointGroups Joint { get; set; } = JointGroups.None;
+
+    /// <summary>The columns whose gaps the job fills. A row stays if it only lacks one of these.</summary>
+    public ImmutableArray<DeclaredColumn> Imputed { get; init; } = [];
+
     /// <summary>Whether held-out patients count like all others, as in a description.</summary>
     public bool UsesHeldOut { get; init; }
 
@@ -60,13 +66,16 @@ internal sealed class Selection
 
     public ImmutableArray<string> Columns => [.. _needed.SelectMany(value => value.Columns).Distinct()];
 
+    /// <inheritdoc cref="Core.Steps.Disclosure.Expressions"/>
+    public ImmutableArray<string> Expressions => [.. _needed.Where(value => value.IsOwn).Select(value => value.Name)];
+
     /// <param name="key">The key of the job that reads these values.</param>
     public void Need(string key, params IEnumerable<Expression> values)
     {
         foreach (var value in values.Where(value => !_needed.Exists(known => known.Name == value.Name)))
         {
             _needed.Add(value);
-            Keep(value.Reason ?? $"no value in '{value.Name}'", value.Test(_ => true));
+            Keep(value.Reason ?? $"no value in '{value.Name}'", TestPresence(value));
             if (value.Kind == ValueKind.Category)
                 Refuse(value.Test(level => level == Expression.NoLevel), key,
                     $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
@@ -119,6 +128,13 @@ internal sealed class Selection
     public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
         new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
 
+    /// <summary>Leaves out the rows that break a <see cref="ValueRule"/>. With noise, no row may end a job.</summary>
+    public void LeaveOutWrongValues()
+    {
+        foreach (var rule in _valueRules)
+            Keep(rule.Fault.What, rule.IsWrong.Test(isWrong => isWrong == 0));
+    }
+
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
     public void Count(Grouping grouping)
     {
@@ -161,5 +177,15 @@ internal sealed class Selection
             }
             return -1;
         };
+    }
+
+    // A value that arithmetic has lost is no gap.
+    private Expression TestPresence(Expression value)
+    {
+        var gaps = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.Read);
+        return Expression.Combine(ValueKind.Condition, HasValueOrGap, [value, .. gaps]);
+
+        static double HasValueOrGap(double[] parts) =>
+            !double.IsNaN(parts[0]) || Array.FindIndex(parts, startIndex: 1, double.IsNaN) > 0 ? 1 : double.NaN;
     }
 }

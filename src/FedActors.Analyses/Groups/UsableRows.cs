@@ -13,7 +13,7 @@ internal static class UsableRows
     public static Selection Select(JobInputs job)
     {
         var (inputs, target) = job.Preparation;
-        var dictionary = new DataDictionary(job.Job.Dictionary);
+        var dictionary = job.Job.Columns;
         var selection = new Selection
         {
             UsesHeldOut = job.Use == InputUse.Description,

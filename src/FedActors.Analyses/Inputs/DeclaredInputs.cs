@@ -27,6 +27,7 @@ public static class DeclaredInputs
         foreach (var input in wanted.Inputs.Where(input => input.Column != InputPlan.AllColumns))
             dictionary.Require(input.Column, InputsKey);
         RequireShortDeclarations(wanted.Inputs, dictionary, InputsKey);
+        CheckVariables(wanted, dictionary, use);
 
         // A program prepares its inputs itself.
         if (use == InputUse.Program)
@@ -78,7 +79,7 @@ public static class DeclaredInputs
     {
         if (!wanted.TakesAllColumns)
             return wanted.Inputs;
-        var entries = dictionary.Entries.RemoveAll(entry => entry.Type == ColumnType.File);
+        var entries = dictionary.Entries.RemoveAll(entry => entry.Type == ColumnType.File || IsUnlistedVariable(entry));
         if (entries.FirstOrDefault(entry => entry.IsPattern) is { } pattern)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation,
                 $"The job takes all columns, but no node can know which ones '{pattern.Name}' stands for.", where,
@@ -88,6 +89,20 @@ public static class DeclaredInputs
         var columns = entries.Select(entry => entry.Name)
             .Except(wanted.Target.Columns, StringComparer.OrdinalIgnoreCase);
         return [.. columns.Select(column => listed[column].FirstOrDefault(others with { Column = column }))];
+
+        bool IsUnlistedVariable(DeclaredColumn entry) =>
+            entry is VariableColumn variable && !wanted.Inputs.Any(input => variable.Definition.HasName(input.Column));
+    }
+
+    private static void CheckVariables(Preparation wanted, DataDictionary dictionary, InputUse use)
+    {
+        var variables = wanted.ListColumns().Select(dictionary.Find).OfType<VariableColumn>().ToList();
+        if (variables.Find(variable => variable.IsSpline) is { } spline)
+            throw SettingFault.Forbid("inputs", $"'{spline.Name}' is a spline, which only a formula can use");
+        var hasDerivedTarget = wanted.Target.Columns.Any(column => dictionary.Find(column) is VariableColumn);
+        if (hasDerivedTarget && wanted.TakesAllColumns && use != InputUse.Description)
+            throw SettingFault.Refuse(InputFaults.MissingKey, "inputs",
+                "The target is a variable, and the columns that it reads would become inputs.", "List the inputs.");
     }
 
     private static InputPlan BindInput(InputPlan input, DeclaredColumn declared, string where)

@@ -102,6 +102,10 @@ public sealed record InputPlan(string Column)
         _ => false,
     };
 
+    /// <summary>Whether <see cref="Fill"/> can take the place of a value.</summary>
+    [JsonIgnore]
+    public bool IsFilled => Kind == ColumnKind.Number && Missing == MissingRule.Mean;
+
     /// <summary>The name of all values that are not listed. Many tables have a value "other" of their own.</summary>
     [JsonIgnore]
     public string Others => Values.Contains("other", StringComparer.OrdinalIgnoreCase) ? "rare values" : "other";

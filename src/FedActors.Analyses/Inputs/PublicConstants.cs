@@ -1,7 +1,8 @@
 //  The constants of a job with noise
 //      Means over patients would reveal more than epsilon says. So the constants follow from the public dictionary.
 //  Scale:    a number's declared range becomes -1.5 to 1.5. Booleans and categories stay 0 or 1.
-//  Clip:     in a logistic regression, a row's gradient is (risk - outcome) times its inputs and a 1 for the intercept.
+//  Clip:     only for a job that does not follow the recipe. In a logistic regression, a row's gradient is
+//            (risk - outcome) times its inputs and a 1 for the intercept.
 //            Patients with a rare outcome have the longest gradients, so a small clip makes all risks too low. The
 //            default is the length of the longest possible inputs. It shortens no gradient of a single row.
 //            With this default, a patient contributes the mean of her rows, which is no longer than the longest row.
@@ -9,6 +10,7 @@
 //            Privacy holds with every clip.
 
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Numerics;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -18,8 +20,10 @@ namespace FedActors.Analyses.Inputs;
 /// <summary>Decides what a job with noise leaves open, without a look at any patient.</summary>
 internal sealed class PublicConstants(DataDictionary dictionary)
 {
+    /// <summary>The largest absolute value of a scaled number.</summary>
+    public const double Reach = 1.5;
+
     private const string Key = "job.dictionary";
-    private const double Reach = 1.5;
 
     // 0 has no logarithm. A range that includes it begins at this share of its maximum instead.
     private const double SmallestShare = 1e-3;
@@ -35,31 +39,27 @@ internal sealed class PublicConstants(DataDictionary dictionary)
     /// <summary>The largest squared length of a row's scaled inputs, with the 1 for the intercept.</summary>
     public double BoundSquaredLength(Preparation scaled) => 1 + scaled.Inputs.Sum(BoundSquare);
 
+    /// <summary>The largest length of a row's scaled inputs.</summary>
+    public double BoundLength(Preparation scaled) => Math.Sqrt(scaled.Inputs.Sum(BoundSquare));
+
+    /// <summary>The factor that brings a scaled number's declared range within <see cref="Reach"/>. It is 1 unless the
+    /// job gives a scale of its own.</summary>
+    public double ChooseGain(InputPlan scaled)
+    {
+        if (dictionary.Find(scaled.Column) is not { Type: ColumnType.Number, Minimum: not null, Maximum: not null })
+            return 1;
+        var (low, high) = RequireRange(scaled);
+        var centre = scaled.Centre!.Value;
+        var farthest = Math.Max(Math.Abs(high - centre), Math.Abs(low - centre));
+        return farthest > 0 ? Reach * Math.Abs(scaled.Scale!.Value) / farthest : 1;
+    }
+
     /// <summary>The clip that shortens no gradient of a single row.</summary>
     public double ChooseClip(Preparation scaled)
     {
         // The errors of all classes together have a squared length of at most 2.
         var squaredError = scaled.Target.Kind == OutcomeKind.Class ? 2 : 1;
         return Math.Ceiling(10 * Math.Sqrt(squaredError * BoundSquaredLength(scaled))) / 10;
-    }
-
-    /// <summary>A description counts patients in equal parts of each range. A survival curve needs the range of its
-    /// time.</summary>
-    /// <exception cref="FaultException">A number has no declared range.</exception>
-    public Preparation AddRanges(Preparation declared)
-    {
-        var inputs = declared.Inputs;
-        if (declared.Target.Time is { Length: > 0 } time && !inputs.Any(input => input.Column == time))
-            inputs = inputs.Add(new InputPlan(time) { Kind = ColumnKind.Number });
-        return declared with { Inputs = [.. inputs.Select(AddRange)] };
-    }
-
-    private InputPlan AddRange(InputPlan input)
-    {
-        if (input.Kind == ColumnKind.Category)
-            return input;
-        var (low, high) = RequireRange(input);
-        return input with { Minimum = low, Maximum = high };
     }
 
     private InputPlan Scale(InputPlan input)
@@ -101,6 +101,6 @@ internal sealed class PublicConstants(DataDictionary dictionary)
         if (high <= 0)
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"'{input.Column}' is never above 0, so it has no logarithm.", Key, "Remove its transform."));
-        return (Math.Log(low > 0 ? low : SmallestShare * high), Math.Log(high));
+        return (PortableMath.Log(low > 0 ? low : SmallestShare * high), PortableMath.Log(high));
     }
 }

@@ -39,10 +39,16 @@ public sealed class Cholesky
     public double LogDeterminant => 2 * _lower.Sum(row => PortableMath.Log(row[^1]));
 
     /// <summary>Solves the equations of the kept columns. All other unknowns are 0.</summary>
-    public double[] Solve(double[] right)
+    public double[] Solve(double[] right) =>
+        SolveUpper(SolveLower([.. _kept.Select(column => right[column])]), right.Length);
+
+    /// <summary>Turns independent standard normal numbers into ones whose covariance is the inverse of the matrix.
+    /// </summary>
+    public double[] Scatter(double[] normals) => SolveUpper(normals[.._kept.Count], normals.Length);
+
+    private double[] SolveUpper(double[] rest, int length)
     {
-        var rest = SolveLower([.. _kept.Select(column => right[column])]);
-        var solution = new double[right.Length];
+        var solution = new double[length];
         for (var i = rest.Length - 1; i >= 0; i--)
         {
             var row = _lower[i];

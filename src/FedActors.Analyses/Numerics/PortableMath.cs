@@ -15,6 +15,19 @@ public static class PortableMath
         return exponent < 0 ? 1 / power : power;
     }
 
+    /// <summary>The exponential, with a relative error of about 1e-16 times (1 + the size of x).</summary>
+    /// <param name="x">From -700 to 700.</param>
+    public static double Exp(double x)
+    {
+        // The rest is at most 0.35, so Taylor's series converges fast.
+        var exponent = Math.Round(x / LogOfTwo);
+        var rest = x - exponent * LogOfTwo;
+        var series = 1.0;
+        for (var k = 16; k > 0; k--)
+            series = 1 + series * rest / k;
+        return Math.ScaleB(series, (int)exponent);
+    }
+
     /// <summary>The natural logarithm, with an absolute error of about 1e-16 times (1 + its size).</summary>
     /// <param name="x">Finite, above 0.</param>
     public static double Log(double x)

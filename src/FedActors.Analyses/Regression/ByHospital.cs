@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
@@ -9,7 +8,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
@@ -36,12 +34,12 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
     public Step? NextStep(State state)
     {
         if (state.Sums == 0)
-            return new SumStep("withhold", regression.Job, AskWhoWithholds(regression.CreateInput(state)));
+            return new SumStep("withhold", regression.Job, AskWhoWithholds(regression.Main.CreateInput(state)));
         if (state.Sums > 1 || state.Find<Withholding>()!.Hospitals > 0)
             return null;
         var hospitals = state.Find<FixedHospitals>()!.ToIds();
-        var input = regression.CreateInput(state);
-        var question = new OwnEstimates(
+        var input = regression.Main.CreateInput(state);
+        var question = new OwnFigures(
             hospitals, 2 * input.Method.Columns, (patients, stop) => FitAsync(input, patients, stop));
         return new SumStep("by-hospital", regression.Job, question);
     }
@@ -58,7 +56,7 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
     {
         if (state.Find<HospitalEstimates>() is not { } estimates)
             return WarnOfWithholding(result);
-        var design = regression.CreateDesign(state);
+        var design = regression.Main.CreateDesign(state);
         var hospitals = state.Find<FixedHospitals>()!.Names;
         var places = estimates.Numbers.Chunk(2 * design.Columns.Length).ToList();
         var single = new List<ResultRow>();
@@ -153,23 +151,4 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
 
     [Finding("hospital-estimates")]
     private sealed record HospitalEstimates(double[] Numbers);
-
-    /// <param name="Width">The numbers of one hospital.</param>
-    private sealed record OwnEstimates(
-        ImmutableArray<HospitalId> Hospitals, int Width, Func<JobPatients, CancellationToken, ValueTask<double[]?>> Fit)
-        : ITableQuestion
-    {
-        public int Length => WideNumbers.Measure(Hospitals.Length * Width);
-
-        private int Place { get; init; } = -1;
-
-        public IQuestion For(HospitalId hospital) => this with { Place = Hospitals.IndexOf(hospital) };
-
-        public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
-        {
-            var numbers = new double[Hospitals.Length * Width];
-            (await Fit(patients, stop))?.CopyTo(numbers, Place * Width);
-            WideNumbers.Write(numbers, answer.Span);
-        }
-    }
 }

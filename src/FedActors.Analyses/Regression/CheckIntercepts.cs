@@ -26,8 +26,8 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
 
     public Step? NextStep(State state)
     {
-        var fit = regression.Fitting.Read(state);
-        var input = regression.CreateInput(state);
+        var fit = regression.Main.Fitting.Read(state);
+        var input = regression.Main.CreateInput(state);
         if (state.Sums > 0 || fit.Final is null || !ListSlopes(input.Method, fit).Any())
             return null;
         var method = input.Method with { HasOwnIntercepts = true };
@@ -47,7 +47,7 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
     {
         if (state.Find<WithinHospitals>() is not { } within)
             return result;
-        var design = regression.CreateDesign(state);
+        var design = regression.Main.CreateDesign(state);
         var moved = ListMoves(state, within.Numbers).Where(move => move.Errors > 1).Select(move =>
             $"'{design.Columns[move.Column].Name}' by about {NumberText.Of(move.Errors, 2)}").ToList();
         if (moved.Count == 0)
@@ -64,8 +64,8 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
 
     private IEnumerable<(int Column, double Errors)> ListMoves(State state, double[] totals)
     {
-        var fit = regression.Fitting.Read(state);
-        var method = regression.CreateInput(state).Method;
+        var fit = regression.Main.Fitting.Read(state);
+        var method = regression.Main.CreateInput(state).Method;
         var estimates = new Estimates(method, fit);
         var pooled = fit.Final!.Sums.Derivatives;
         var within = Derivatives.Read(totals, method.Columns);

@@ -27,8 +27,8 @@ internal sealed class CountLongSteps(RegressionJob regression) : IAnalysis
     {
         if (state.Sums > 0 || state.Find<TestSums>() is not { Failures: 0 })
             return null;
-        var fit = regression.Fitting.Read(state);
-        var input = regression.CreateInput(state);
+        var fit = regression.Main.Fitting.Read(state);
+        var input = regression.Main.CreateInput(state);
         var question = TableQuestion.AskForReals(
             2, async (patients, stop) => Count(input.Method, fit, await input.Read(patients, stop)));
         return new SumStep("evaluate", regression.Job, question);

@@ -43,10 +43,10 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
 
     private TestedModel? CreateModel(State state)
     {
-        var fit = regression.Fitting.Read(state);
+        var fit = regression.Main.Fitting.Read(state);
         if (fit.Search!.Status != FitStatus.Converged)
             return null;
-        var input = regression.CreateInput(state);
+        var input = regression.Main.CreateInput(state);
         var mean = fit.Moments!.OutcomeMean;
         ModelTest test = input.Method.IsGaussian
             ? new NumberTest(new Spread(mean, fit.Moments.OutcomeDeviation), new TargetPlan())

@@ -5,6 +5,7 @@
 
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
+using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Questions;

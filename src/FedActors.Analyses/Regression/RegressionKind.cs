@@ -10,8 +10,11 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
 
     public override string Name => Key;
 
-    public override string Summary => "Fits a formula exactly, as R does with pooled data.";
+    public override string Summary => "Fits a formula exactly, as R does with pooled data, or with noise.";
 
-    protected override IAnalysis Create(RegressionSettings settings, JobContext job) =>
-        new Sequence(new RegressionJob(settings, job).ListParts());
+    protected override bool AllowsNoise => true;
+
+    protected override IAnalysis Create(RegressionSettings settings, JobContext job) => job.HasNoise
+        ? NoisyRegression.Create(settings, job)
+        : new Sequence(new RegressionJob(settings, job).ListParts());
 }

@@ -1,6 +1,9 @@
+using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
+using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Mixed;
 using FedActors.Analyses.Models;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -21,14 +24,16 @@ internal sealed class RegressionReport
     private readonly FitMethod _method;
     private readonly Fit _fit;
     private readonly Estimates _estimates;
+    private readonly List<Coefficient> _coefficients;
 
     public RegressionReport(RegressionJob job, State state)
     {
         _job = job;
         _state = state;
-        _design = job.CreateDesign(state);
+        _design = job.Main.CreateDesign(state);
         _method = Model.CreateMethod(_design);
-        _fit = job.Fitting.Read(state);
+        _coefficients = Model.ListCoefficients(_design);
+        _fit = job.Imputation?.ChooseFit(state) ?? job.Main.Fitting.Read(state);
         _estimates = new Estimates(_method, _fit);
     }
 
@@ -38,47 +43,55 @@ internal sealed class RegressionReport
 
     private bool HasWeights => _job.Plan.Weights is not null || _job.Plan.Propensity is not null;
 
-    private IEnumerable<int> Columns => Enumerable.Range(0, _method.Columns);
+    private bool IsPooled => _job.Imputation is not null;
 
     public JobResult AddTo(JobResult result)
     {
-        result = result with
-        {
-            Formula = Model.Formula.Text,
-            Ratio = NameRatio(),
-            Methods = [.. result.Methods, .. DescribeModel()],
-        };
-        string[] names = [.. _design.Columns.Select(column => column.Name)];
-        result = new FitReport(_method, _fit, _estimates, names, ListRemedies()).AddTo(result);
+        result = Model.AddNames(result, _design) with { Methods = [.. result.Methods, .. DescribeModel()] };
+        string[] names = [.. _coefficients.Select(coefficient => coefficient.Name)];
+        result = new FitReport(_method, _fit, _estimates, names, ListRemedies()) { IsPooled = IsPooled }.AddTo(result);
         if (_fit.Final is not { } final)
             return result;
-        result = result with { Methods = [.. result.Methods, .. DescribeTests()] };
         result = ListWarnings(final).Aggregate(result, (soFar, one) => soFar.Warn(one.Number, one.Text));
         var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
         if (_job.Plan.Propensity?.Outcome is { } treatment && !treatment.Columns.Intersect(columns).Any())
             result = result.Warn(AnalysisFaults.EstimateMissing,
                 $"The rows are weighted to compare '{treatment.Name}', "
                 + "but the formula has no such term. Add it to estimate its effect.");
-        foreach (var term in Model.Formula.Terms)
-            result = result.Add(_estimates.Test(term.Name, Columns.Where(k => _design.Columns[k].Term == term)));
-        if (_method.IsCox)
-            return new CoxTests(_method, _fit, _design, _estimates).AddTo(result);
-        var rows = ListStatistics(final.Glm!).Select(one => new ResultRow([one.Name], [one.Value]));
-        result = result.Add(new ResultTable("fit", ["statistic", "value"], [.. rows]));
-        if (!_estimates.IsConverged || _method.HasOwnIntercepts)
+        result = _job.Imputation?.AddTo(result, _state) ?? AddStatistics(AddTests(result), final);
+        if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
+            result = result.Explain("A term that is part of an interaction describes patients whose other variables "
+                + "are at their reference, or 0.");
+        if (!_estimates.IsConverged || !_job.Plan.HasPredictor)
             return result;
+        var values = _job.ReadCoefficients(_state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
         var counts = _job.Cohort.Read(_state);
-        return result.WithScore(ScoreText.Write(_job, _design, _estimates, counts, _method.Family!));
+        return ScoreText.AddTo(result, Model, _design, [.. values], counts.ListLevels, _job.Job);
     }
 
-    private string? NameRatio() => _method.Family switch
+    private JobResult AddTests(JobResult result)
     {
-        null => "hazard ratio",
-        Family.Binomial => "odds ratio",
-        Family.Poisson when Model.Outcome.IsYesOrNo && Model.Formula.Offsets.IsEmpty => "risk ratio",
-        Family.Poisson => "rate ratio",
-        _ => null,
-    };
+        if (_job.Settings.Test == TestMethod.Lrt)
+            return result;
+        var places = Enumerable.Range(0, _coefficients.Count).ToList();
+        foreach (var term in Model.Formula.Terms)
+            result = result.Add(_estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)));
+        return result.Explain($"Each term has a joint {(_method.IsGaussian ? "F" : "Wald")} test of its coefficients.");
+    }
+
+    private JobResult AddStatistics(JobResult result, FinalSums final)
+    {
+        if (Model.Form is RandomIntercept random)
+            return random.AddTo(result, _job.Main, _state);
+        if (Model.Form is null && _method.IsCox)
+            return new CoxTests(_method, _fit, _design, _estimates).AddTo(result);
+        // The likelihood of split rows depends on how they are split.
+        if (Model.Survival is not null)
+            return result;
+        var statistics = _method.HasClasses ? ListLikelihood() : ListStatistics(final.Glm!).Concat(ListLikelihood());
+        ImmutableArray<ResultRow> rows = [.. statistics.Select(one => new ResultRow([one.Name], [one.Value]))];
+        return rows.IsEmpty ? result : result.Add(new ResultTable("fit", ["statistic", "value"], rows));
+    }
 
     private IEnumerable<(string Name, double Value)> ListStatistics(GlmTotals totals)
     {
@@ -91,38 +104,32 @@ internal sealed class RegressionReport
         yield return ("dispersion", _estimates.Dispersion);
         if (_method.IsNegativeBinomial)
             yield return ("theta", (family as Family.NegativeBinomial)?.Theta ?? double.NaN);
+    }
+
+    private IEnumerable<(string Name, double Value)> ListLikelihood()
+    {
         // Weights need not be numbers of patients, and Firth's estimate does not maximise the likelihood.
         if (HasWeights || _method.IsFirth)
             yield break;
-        var rows = _fit.Final!.Sums.Derivatives.Rows;
-        var likelihood = _method.IsGaussian
-            ? -rows / 2 * (Math.Log(2 * Math.PI * _estimates.Deviance / rows) + 1)
-            : totals.Saturated - _estimates.Deviance / 2;
         var further = _method.IsGaussian || _method.IsNegativeBinomial ? 1 : 0;
-        yield return ("logLikelihood", likelihood);
-        yield return ("aic", 2 * (_estimates.Rank + further - likelihood));
+        yield return ("logLikelihood", _estimates.LogLikelihood);
+        yield return ("aic", 2 * (_estimates.Rank + further - _estimates.LogLikelihood));
     }
 
     private IEnumerable<string> DescribeModel()
     {
-        var name = _method.Family switch
-        {
-            null => "a Cox proportional-hazards model",
-            Family.Gaussian => "a linear regression",
-            Family.Binomial => "a logistic regression",
-            _ => $"a {(_fit.FirstTheta > 0 ? "negative binomial" : "Poisson")} regression with a log link",
-        };
+        var name = _fit.FirstTheta > 0 ? "a negative binomial regression with a log link" : Model.NameModel();
         var criterion = _method switch
         {
             { IsCox: true } => "maximum partial likelihood",
-            { IsGaussian: true } => "least squares",
+            { IsGaussian: true } => Model.Form is null ? "least squares" : "generalised least squares",
             { IsFirth: true } => "Firth's penalised likelihood",
             _ => "maximum likelihood",
         };
         yield return $"We fitted {name}, {Model.Formula.Text}, by {criterion}. "
-            + "The same model gives the same estimates on the pooled rows.";
-        if (Model.Outcome is { Column.Values: [_, var yes] })
-            yield return $"The event is {Model.Outcome.Name} = {yes}.";
+            + (IsPooled ? "We imputed no outcome." : "The same model gives the same estimates on the pooled rows.");
+        foreach (var sentence in Model.Form?.Describe(_design) ?? [])
+            yield return sentence;
         if (_method.IsCox)
             yield return $"The model is stratified by "
                 + $"{string.Join(" and ", Model.Formula.Strata.Select(one => one.Name).Prepend("hospital"))}, "
@@ -131,23 +138,10 @@ internal sealed class RegressionReport
             yield return $"A row is at risk only after '{start.Name}'.";
         if (_method.HasOwnIntercepts)
             yield return "Each hospital has a fixed intercept of its own, which stayed at that hospital.";
-        var counts = _job.Cohort.Read(_state);
-        var references = Model.Formula.Variables.Where(one => one.Value.Kind == ValueKind.Category)
-            .Select(one => $"{one.Name} = {one.Value.Levels[counts.ListLevels(one)[0]]}").ToList();
-        if (references.Count > 0)
-            yield return $"The reference categories are {string.Join(", ", references)}.";
-        if (Model.Formula.Variables.Any(variable => variable.Spline is not null))
-            yield return "ns() is a natural cubic spline with the given knots.";
+        foreach (var sentence in Model.DescribeTerms(_job.Cohort.Read(_state).ListLevels))
+            yield return sentence;
         if (_job.Plan.Weights is { } weights)
             yield return $"Rows had the {EnumText.Of(_method.Weights)} weights '{weights.Name}'.";
-    }
-
-    private IEnumerable<string> DescribeTests()
-    {
-        yield return $"Each term has a joint {(_method.IsGaussian ? "F" : "Wald")} test of its coefficients.";
-        if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
-            yield return "A term that is part of an interaction describes patients whose other variables are at their "
-                + "reference, or 0.";
     }
 
     private FitRemedies ListRemedies()
@@ -163,24 +157,25 @@ internal sealed class RegressionReport
         foreach (var term in Model.Formula.Terms.Where(term => !_design.Columns.Any(column => column.Term == term)))
             yield return (RegressionFaults.Aliased,
                 $"'{term.Name}' has no coefficient, because all patients have one value.");
+        var counts = _job.Cohort.Read(_state);
         if (_fit.Counts!.IsClustered && Errors != StandardErrors.Cluster)
             yield return (AnalysisFaults.AssumptionDoubtful, "Some patients have several rows, but the standard errors "
                 + "treat all rows as independent. They are probably too small. Set errors = cluster.");
         if (_method is { Weights: WeightKind.Precision, IsGaussian: false, Errors: StandardErrors.Model })
             yield return (AnalysisFaults.AssumptionDoubtful, "The standard errors take each weight for a number of "
                 + "patients, so they depend on the unit of the weights. Set errors = hc0.");
-        if (_fit.Counts!.Overlapping > 0 && Model.Survival is { Start: null })
+        if (counts.Rows > counts.Used && Model.Survival is { Start: null })
             yield return (AnalysisFaults.EntryTimesMissing,
                 "Patients have several rows, and each counts as at risk from "
                 + "time 0. If the rows are periods of one follow-up, write Surv(start, stop, event).");
-        var rareGroups = _job.Cohort.Read(_state).ListSmallGroups(FitReport.EnoughPatients);
+        var rareGroups = counts.ListSmallGroups(FitReport.EnoughPatients);
         if (Errors != StandardErrors.Model && rareGroups.FirstOrDefault().Grouping is { } rare)
             yield return (AnalysisFaults.FewClusters, $"A group of '{rare.Name}' has fewer than "
                 + $"{FitReport.EnoughPatients} patients. Robust errors can then be far too small.");
         if (_method.IsNegativeBinomial && _fit.FirstTheta == 0)
             yield return (AnalysisFaults.AssumptionDoubtful, "The counts vary no more than Poisson's, so theta is "
                 + "infinite. The result is that of a Poisson regression.");
-        if (!_method.IsNegativeBinomial && _method.Family is Family.Poisson && Errors == StandardErrors.Model)
+        if (_job.Settings.Family == RegressionFamily.Poisson && Errors == StandardErrors.Model && Model.Form is null)
         {
             var unit = _method.Weights == WeightKind.Frequency ? 1 : _fit.Moments!.MeanWeight;
             var dispersion = final.Glm!.Pearson / unit / _estimates.ResidualDf;

@@ -1,16 +1,33 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Effects;
 using FedActors.Analyses.Fits;
+using FedActors.Analyses.Imputation;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Regression;
 
 /// <summary>The distribution of a regression's outcome.</summary>
-public enum RegressionFamily { Gaussian = 1, Binomial = 2, Poisson = 3, NegativeBinomial = 4, Cox = 5 }
+public enum RegressionFamily
+{
+    Gaussian = 1,
+    Binomial = 2,
+    Poisson = 3,
+    NegativeBinomial = 4,
+    Cox = 5,
+    PiecewiseExponential = 6,
+    Ordinal = 7,
+    Multinomial = 8,
+    FineGray = 9,
+}
 
 /// <summary>What the weights of a regression mean.</summary>
 public enum WeightMeaning { Frequency = 1, Sampling = 2, Precision = 3 }
 
 /// <summary>The standard errors that a job can ask for.</summary>
 public enum ErrorMethod { Model = 1, Hc0 = 2, Cluster = 3 }
+
+/// <summary>How a regression tests its terms: by Wald's test, or by the likelihood ratio.</summary>
+public enum TestMethod { Wald = 1, Lrt = 2 }
 
 /// <summary>How a Cox model treats tied times.</summary>
 public enum TieMethod { Efron = 1, Breslow = 2 }
@@ -20,13 +37,43 @@ public enum Estimand { Ate = 1, Att = 2, Overlap = 3 }
 
 /// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
 public sealed record RegressionSettings(
-    [Setting("The kind of regression: gaussian, binomial, poisson, negative-binomial or cox. Required.",
-        Example = "binomial")]
+    [Setting("The kind of regression: gaussian, binomial, poisson, negative-binomial, ordinal, multinomial, cox, "
+        + "fine-gray or piecewise-exponential. Required.", Example = "binomial")]
     RegressionFamily Family,
-    [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"")]
+    [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"", IsExpression = true)]
     string Formula)
 {
-    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight")]
+    [Setting("piecewise-exponential: the ends of the intervals with a hazard of their own, the smallest first. "
+        + "Follow-up ends at the last one. They are multiples of the column's step.", Example = "[7, 30, 90]")]
+    public ImmutableArray<double> Times { get; init; } = [];
+
+    [Setting("The term of the treatment. The result then has each arm's mean outcome, and its difference and ratio to "
+        + "the first arm. With noise, the formula has only this term.", Example = "arm", IsExpression = true)]
+    public string? Effects { get; init; }
+
+    [Setting("Categories or conditions. The result has the effect of the treatment in each of their levels, and tests "
+        + "whether these differ. It needs effects.", Example = "[sex, \"age >= 75\"]", IsExpression = true)]
+    public ImmutableArray<string> Subgroups { get; init; } = [];
+
+    [Setting("Sums of coefficients, each with a name.", Example = "{ men = \"armB + armB:sexM\" }")]
+    public ImmutableArray<NamedContrast> Contrasts { get; init; } = [];
+
+    [Setting("The tests of terms and interactions: wald, or lrt for likelihood ratios.")]
+    public TestMethod Test { get; init; } = TestMethod.Wald;
+
+    [Setting("fine-gray: the cause whose incidence the model describes.", Example = "relapse")]
+    public string? Etype { get; init; }
+
+    [Setting("binomial or poisson with (1 | hospital): the points of the quadrature. Left out: 11.", Key = "nAGQ",
+        Example = "15", Minimum = 1, Maximum = 25)]
+    public int? Nagq { get; init; }
+
+    [Setting("gaussian with (1 | hospital): restricted maximum likelihood. Left out: on.", Key = "REML",
+        Example = "off")]
+    public bool? Reml { get; init; }
+
+    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight",
+        IsExpression = true)]
     public string? Weights { get; init; }
 
     [Setting("What the weights mean. frequency: a row stands for several equal observations. sampling: it was drawn "
@@ -38,7 +85,7 @@ public sealed record RegressionSettings(
         Example = "hc0")]
     public ErrorMethod? Errors { get; init; }
 
-    [Setting("cox: the method for tied times, efron or breslow. Left out: efron.", Example = "breslow")]
+    [Setting("cox, fine-gray: the method for tied times, efron or breslow. Left out: efron.", Example = "breslow")]
     public TieMethod? Ties { get; init; }
 
     [Setting("binomial: Firth's correction.")]
@@ -56,12 +103,15 @@ public sealed record RegressionSettings(
 
     /// <summary>Null without propensity weights.</summary>
     public PropensitySettings? Propensity { get; init; }
+
+    /// <summary>Null if the job uses complete cases.</summary>
+    public MiceSettings? Mice { get; init; }
 }
 
 /// <summary>The section <c>propensity</c> of a regression.</summary>
 public sealed record PropensitySettings(
     [Setting("The logistic regression of the treatment. Its fit gives each row a weight.",
-        Example = "\"arm ~ age + sex\"")]
+        Example = "\"arm ~ age + sex\"", IsExpression = true)]
     string Formula)
 {
     [Setting("The effect to estimate. ate: among all patients. att: among the treated. overlap: overlap weights.")]

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using FedActors.Analyses.Formulas;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -13,13 +15,13 @@ public sealed record Score(string Target, string Prediction, ImmutableArray<Colu
     /// <summary>The score with the meaning that this dictionary gives to its columns.</summary>
     public static Score Declare(string target, string prediction, IEnumerable<string> columns, JobContext job)
     {
-        var dictionary = new DataDictionary(job.Dictionary);
+        var dictionary = job.Columns;
         var meanings = columns.Distinct().Select(column => ColumnMeaning.Of(dictionary.Find(column)!));
         return new Score(target, prediction, [.. meanings]);
     }
 }
 
-/// <summary>The key <c>score</c> of <c>result.json</c>.</summary>
+/// <summary>The keys <c>score</c> and <c>predictor</c> of <c>result.json</c>.</summary>
 public static class ScoreResults
 {
     extension(JobResult result)
@@ -27,7 +29,14 @@ public static class ScoreResults
         /// <summary>How a regression predicts for new patients; null if it cannot.</summary>
         public Score? Score => result.Find<Score>("score");
 
-        /// <param name="score">Null leaves the result as it is.</param>
-        public JobResult WithScore(Score? score) => score is null ? result : result.With("score", score);
+        /// <summary>Null unless the result is a regression that gives a mean or a relative hazard.</summary>
+        public LinearPredictor? Predictor => result.Find<JsonNode>("predictor") is { } json
+            ? SettingsJson.Read<LinearPredictor>(json.ToJsonString())
+            : null;
+
+        internal JobResult WithScore(Score score) => result.With("score", score);
+
+        internal JobResult WithPredictor(LinearPredictor predictor) =>
+            result.With("predictor", JsonNode.Parse(SettingsJson.Write(predictor)));
     }
 }

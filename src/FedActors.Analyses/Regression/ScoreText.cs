@@ -1,7 +1,9 @@
-using FedActors.Analyses.Fits;
+using System.Collections.Immutable;
+using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
@@ -10,37 +12,48 @@ namespace FedActors.Analyses.Regression;
 /// </summary>
 internal static class ScoreText
 {
-    public static Score Write(
-        RegressionJob regression, Design design, Estimates estimates, CohortCounts counts, Family family)
+    /// <summary>The result with its <see cref="LinearPredictor"/>. A model of a mean also gets its <see cref="Score"/>.
+    /// </summary>
+    /// <param name="values">The coefficient of each column; null if it has none.</param>
+    /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
+    public static JobResult AddTo(
+        JobResult result, FormulaModel model, Design design, IReadOnlyList<double?> values,
+        Func<Variable, ImmutableArray<int>> levelsOf, JobContext job)
     {
-        var model = regression.Plan.Model;
-        var summands = design.Columns.Index().Where(column => estimates.Exists(column.Index))
+        var summands = design.Columns.Index().Where(column => values[column.Index] is not null)
             .Select(column => column.Item.Factors.Select(factor => factor.Code)
-                .Prepend(NumberText.Of(estimates.Read(column.Index))))
+                .Prepend(NumberText.Of(values[column.Index]!.Value)))
             .Select(factors => string.Join(" * ", factors))
             .Concat(model.Formula.Offsets.Select(offset => $"({offset.Name})"));
         var sum = string.Join(" + ", summands.DefaultIfEmpty("0"));
-        var prediction = family switch
-        {
-            Family.Binomial => $"plogis({sum})",
-            Family.Poisson => $"exp({sum})",
-            _ => sum,
-        };
-        // A level that no patient had must not pass for the reference.
         var known = model.Formula.Variables
-            .Where(variable => CanHaveUnknownLevel(variable, counts))
-            .Select(variable => Design.WriteMembership(variable, counts.ListLevels(variable))).ToList();
-        if (known.Count > 0)
-            prediction = $"ifelse({string.Join(" & ", known)}, {prediction}, NA)";
-        var columns = model.Formula.Inputs.Prepend(model.Outcome).SelectMany(value => value.Columns);
-        return Score.Declare(model.Outcome.Name, prediction, columns, regression.Job);
+            .Where(variable => CanHaveUnknownLevel(variable, levelsOf))
+            .Select(variable => Design.WriteMembership(variable, levelsOf(variable))).ToList();
+        var inputs = model.Formula.Inputs.SelectMany(value => value.Columns).Distinct().ToList();
+        var declared = inputs.Select(name => job.Columns.Find(name)!);
+        result = result.WithPredictor(new LinearPredictor(Restrict(sum), NameInverseLink(model), [.. declared]));
+        if (model.Survival is not null)
+            return result;
+        var prediction = Restrict(NameInverseLink(model) is { Length: > 0 } inverse ? $"{inverse}({sum})" : sum);
+        return result.WithScore(
+            Score.Declare(model.Outcome.Name, prediction, model.Outcome.Columns.Concat(inputs), job));
+
+        // A level that no patient had must not pass for the reference.
+        string Restrict(string value) => known.Count == 0 ? value : $"ifelse({string.Join(" & ", known)}, {value}, NA)";
     }
 
+    private static string NameInverseLink(FormulaModel model) => model.Family switch
+    {
+        Family.Binomial => "plogis",
+        Family.Poisson => "exp",
+        _ => model.Survival is null ? "" : "exp",
+    };
+
     // The levels of factor(number) follow from the declared range, and other patients may have a wider one.
-    private static bool CanHaveUnknownLevel(Variable variable, CohortCounts counts)
+    private static bool CanHaveUnknownLevel(Variable variable, Func<Variable, ImmutableArray<int>> levelsOf)
     {
         if (variable.Value is { Kind: ValueKind.Category, Column: null })
             return true;
-        return variable.HasLevels && counts.ListLevels(variable).Length < variable.Value.Levels.Length;
+        return variable.HasLevels && levelsOf(variable).Length < variable.Value.Levels.Length;
     }
 }

@@ -11,21 +11,33 @@ namespace FedActors.Analyses.Survival;
 /// <summary>One sum counts the patients of each group by interval and cause. It gives all curves.</summary>
 internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
 {
+    /// <inheritdoc cref="Disclosure.Sums"/>
+    public const string Sums = "counts of patients by group, outcome and interval of time";
+
+    /// <summary>The columns of a curve after its time and its value.</summary>
+    public static readonly ImmutableArray<string> Further = ["standardError", "low", "high", "atRisk", "remaining"];
+
     // A reader sees a difference of one percentage point.
     private const double VisibleBias = 0.01;
 
-    private static readonly ImmutableArray<string> Further = ["standardError", "low", "high", "atRisk", "remaining"];
-
-    public Disclosure Limits => new(MostRounds: 1)
-    {
-        Work = [$"Times: {string.Join(", ", survival.Times.Select(time => NumberText.Of(time)))}"],
-        Sums = ["counts of patients by group, outcome and interval of time"],
-        MostCells = (long)survival.Groups * survival.Causes * survival.Times.Length * (1 + Further.Length),
-    };
+    public Disclosure Limits => DescribeLimits(survival) with { MostRounds = 1, Sums = [Sums] };
 
     private int GroupLength => (survival.Times.Length + 1) * LifeTable.MeasureInterval(survival.Causes);
 
     private SmallCounts Small => new(survival.Job.MinimumCount);
+
+    /// <summary>What the curves publish.</summary>
+    public static Disclosure DescribeLimits(SurvivalJob survival) => new(MostRounds: 0)
+    {
+        MostCells = (long)survival.Groups * survival.Causes * survival.Times.Length * (1 + Further.Length),
+    };
+
+    /// <param name="bias">The most that the grid can raise a curve.</param>
+    public static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
+        ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid. So "
+            + $"the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. List more "
+            + "times.")
+        : result;
 
     public Step? NextStep(State state) => state.Sums > 0
         ? null
@@ -49,12 +61,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         }
         foreach (var (group, table) in tables.Index().Where(one => one.Item.AtRisk[0] > 0))
             result = WarnOfEarlyEnd(survival.NameGroup(group), table, result);
-        var bias = tables.Max(table => table.BoundRounding(Small.Minimum));
-        if (bias > VisibleBias)
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful,
-                "Many patients are censored between two times of the "
-                + $"grid. So the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage "
-                + "points. List more times.");
+        result = WarnOfRounding(result, tables.Max(table => table.BoundRounding(Small.Minimum)));
         var estimator = survival.Causes == 1
             ? "Survival was estimated by Kaplan-Meier, with Greenwood's standard errors"
             : "The cumulative incidence of each cause was estimated by Aalen-Johansen, "

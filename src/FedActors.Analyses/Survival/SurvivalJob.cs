@@ -1,16 +1,14 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Survival;
 
@@ -18,15 +16,16 @@ namespace FedActors.Analyses.Survival;
 /// </summary>
 internal sealed class SurvivalJob
 {
-    private const int MostTimes = 1000, MostGroups = 50;
+    private const int MostGroups = 50;
 
     private readonly Grouping _grouping;
+    private readonly double? _rmean;
 
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
     public SurvivalJob(SurvivalSettings settings, JobContext job)
     {
         Job = job;
-        Formula = Formula.Parse(settings.Formula, "formula", new DataDictionary(job.Dictionary));
+        Formula = Formula.Parse(settings.Formula, "formula", job.Columns).RequireFixed();
         Outcome = SurvivalOutcome.Bind(Formula);
         if (Outcome.Start is not null)
             throw Formula.Refuse(
@@ -36,12 +35,13 @@ internal sealed class SurvivalJob
         _grouping = new Grouping("formula", [.. Formula.Variables.Select(BindGroup)]);
         if (_grouping.Cells > MostGroups)
             throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
-        Times = settings.Times;
-        if (!Times.IsEmpty)
-            CheckTimes();
-        if (Times.IsEmpty && _grouping.Variables.Length == 0)
-            throw SettingFault.Refuse(
-                InputFaults.MissingKey, "times", "A curve needs times.", "Write times = [30, 90, 180].");
+        _rmean = settings.Rmean;
+        if (_rmean is not null && job.HasNoise)
+            throw NoiseFaults.RefuseUnproven("rmean", "a restricted mean", "Remove the key, and compare the curves.");
+        if (_rmean is not null && Causes > 1)
+            throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
+        if (!settings.Times.IsEmpty || (_grouping.Variables.Length == 0 && _rmean is null))
+            Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
         Selection.Need("formula", Outcome);
         Selection.Need("formula", _grouping.Variables.Concat(Formula.Strata).Select(variable => variable.Value));
         Selection.Count(_grouping);
@@ -56,8 +56,11 @@ internal sealed class SurvivalJob
 
     public SurvivalOutcome Outcome { get; }
 
-    /// <summary>Ascending. Empty if the job asks only for the test.</summary>
-    public ImmutableArray<double> Times { get; }
+    /// <summary>Null if the job asks only for the test.</summary>
+    public TimeGrid? Grid { get; }
+
+    /// <summary>Ascending. Empty without a <see cref="Grid"/>.</summary>
+    public ImmutableArray<double> Times => Grid?.Times ?? [];
 
     public Selection Selection { get; } = new();
 
@@ -69,16 +72,21 @@ internal sealed class SurvivalJob
     /// <summary>Causes count from 1.</summary>
     public int Causes => Outcome.Event.Levels.Length - 1;
 
+    /// <summary>The part that says what the job does.</summary>
+    public IAnalysis Description =>
+        new Publication(new(MostRounds: 0) { Work = ["compares survival"] }, Describe);
+
     public IEnumerable<IAnalysis> ListParts()
     {
         yield return Cohort;
         yield return new CheckHospitals(Job, Cohort);
-        var work = new Disclosure(MostRounds: 0) { Work = ["compares survival", $"Formula: {Formula.Text}"] };
-        yield return new Publication(work, Describe);
+        yield return Description;
         if (!Times.IsEmpty)
             yield return new CurvesOnGrid(this);
         if (Groups > 1)
             yield return new LogRank(this);
+        if (_rmean is { } end)
+            yield return new RestrictedMeans(this, end);
     }
 
     /// <summary>The group of each record.</summary>
@@ -99,35 +107,46 @@ internal sealed class SurvivalJob
         Causes == 1 ? [1] : Cohort.Read(state).ListLevels(new Variable(Outcome.Event)).Remove(0);
 
     /// <summary>As R names it: <c>arm=A, sex=F</c>.</summary>
-    public string NameGroup(int group) => _grouping.Variables.Length == 0
-        ? "all"
-        : string.Join(", ",
-            _grouping.Variables.Zip(_grouping.Split(group), (one, level) => $"{one.Name}={one.Value.Levels[level]}"));
+    public string NameGroup(int group) =>
+        NameParts(group, (value, level) => $"{value.Name}={value.Levels[level]}", "all");
+
+    /// <summary>As the effects name it: <c>A, F</c>.</summary>
+    public string NameLevels(int group) => NameParts(group, (value, level) => value.Levels[level], "all");
 
     public string NameCause(int cause) => $"{Outcome.Event.Name}={Outcome.Event.Levels[cause]}";
+
+    private string NameParts(int group, Func<Expression, int, string> name, string ofAll) =>
+        _grouping.Variables.Length == 0
+            ? ofAll
+            : string.Join(
+                ", ", _grouping.Variables.Zip(_grouping.Split(group), (one, level) => name(one.Value, level)));
+
+    private JobResult AddNames(JobResult result)
+    {
+        var labels = new Labels(Job.Columns);
+        result = result.AddLabel(ResultRoles.Outcome, labels.NameEvent(Outcome.Event))
+            .AddLabel(ResultRoles.Time, labels.NameTime(Outcome.Time))
+            .AddLabel(ResultRoles.TimeUnit, labels.FindUnit(Outcome.Time))
+            .With(ResultRoles.Groups, Enumerable.Range(0, Groups).Select(NameGroup).ToList())
+            .AddLabel(ResultRoles.Treatment,
+                string.Join(", ", _grouping.Variables.Select(one => labels.Name(one.Value))));
+        foreach (var group in Enumerable.Range(0, Groups))
+        {
+            var label = NameParts(group, labels.NameAlone, "All patients");
+            result = result.AddLabel(NameGroup(group), label).AddLabel(ResultRoles.NameArm(NameLevels(group)), label);
+        }
+        foreach (var cause in Enumerable.Range(1, Causes))
+            result = result.AddLabel(
+                NameCause(cause),
+                Causes > 1 ? labels.NameAlone(Outcome.Event, cause) : labels.NameEvent(Outcome.Event));
+        return result;
+    }
 
     private Variable BindGroup(Variable variable)
     {
         if (variable.Spline is not null)
             throw Formula.Refuse("A spline makes no groups.", "Compare the column with a value: age >= 80 in I().");
         return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
-    }
-
-    private void CheckTimes()
-    {
-        if (Outcome.Time.Column is not { Type: ColumnType.Number } column)
-            throw Formula.Refuse(
-                "With times, the time in Surv() must be a column of numbers.", "Name the column alone.");
-        foreach (var time in Times)
-        {
-            if (Cuts.Check(column, time.ToString("R", CultureInfo.InvariantCulture)) is { } objection)
-                throw SettingFault.Refuse(objection.Number, "times", objection.What, objection.Fix);
-        }
-
-        if (Times.Length > MostTimes || !Times.SequenceEqual(Times.Distinct().Order()))
-            throw SettingFault.Refuse(InputFaults.ValueOutOfRange, "times",
-                "The times do not rise from 0 on, or are too many.",
-                $"List up to {MostTimes} different times, the smallest first.");
     }
 
     private static void RequireSingleRows(CohortCounts counts)
@@ -141,7 +160,7 @@ internal sealed class SurvivalJob
 
     private JobResult Describe(State state, JobResult result)
     {
-        result = result with { Formula = Formula.Text };
+        result = AddNames(result) with { Formula = Formula.Text };
         result = result.Explain(
             $"The time was '{Outcome.Time.Name}'. Patients with {NameCause(0)} counted as censored.");
         if (Times.IsEmpty)

@@ -12,6 +12,11 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
 
     public override string Summary => "Compares the survival of groups: curves, and the log-rank test.";
 
-    protected override IAnalysis Create(SurvivalSettings settings, JobContext job) =>
-        new Sequence(new SurvivalJob(settings, job).ListParts());
+    protected override bool AllowsNoise => true;
+
+    protected override IAnalysis Create(SurvivalSettings settings, JobContext job)
+    {
+        var survival = new SurvivalJob(settings, job);
+        return new Sequence(job.HasNoise ? new NoisyCurves(survival).ListParts() : survival.ListParts());
+    }
 }

@@ -11,7 +11,6 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using FedActors.Analyses.Faults;
-using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -69,9 +68,8 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
     public ImmutableArray<string> Notes { get; private init; } = [];
 
     /// <summary>The records that a filter keeps, with only the columns of a dictionary.</summary>
-    public Cohort Select(Func<Records, Records> filter, DataDictionary dictionary)
+    public Cohort Select(Func<Records, Records> filter, Table table)
     {
-        var table = Table.Keep(dictionary);
         return this with
         {
             Hospitals = [.. Hospitals.Select(one => one.Select(filter, table))],

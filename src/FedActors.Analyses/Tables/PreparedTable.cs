@@ -152,6 +152,13 @@ public static class PreparedTable
     internal static bool IsMissing(InputPlan input, Column column, int row) =>
         column.IsMissing(row) || input.Kind == ColumnKind.Number && double.IsNaN(NumberOf(input, column, row));
 
+    /// <summary>Whether some row of the table has no value for this input.</summary>
+    public static bool HasGap(InputPlan input, Table table)
+    {
+        var column = table.Find(input.Column)!;
+        return Enumerable.Range(0, table.Rows).Any(row => IsMissing(input, column, row));
+    }
+
     /// <summary>The numbers of some rows, as <see cref="NumberOf"/> gives them.</summary>
     /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
     internal static void NumbersOf(InputPlan input, Column column, ReadOnlySpan<int> rows, Span<double> into)

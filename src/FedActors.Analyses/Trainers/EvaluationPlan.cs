@@ -27,8 +27,8 @@ public sealed record EvaluationPlan
 
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
-        + "every + 1, 2 every + 1, ... start from. With noise, see privacy.evaluation-share. off: they evaluate no "
-        + "model.")]
+        + "every + 1, 2 every + 1, ... start from. With noise, they test only the final model. off: they "
+        + "evaluate no model.")]
     public bool ByHospitals { get; init; } = true;
 
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",

@@ -50,6 +50,9 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     /// <inheritdoc />
     public int Patients => _table.Units;
 
+    /// <summary>The training patients, after <see cref="PrepareAsync"/>.</summary>
+    internal PatientTable Table => _table;
+
     /// <inheritdoc />
     public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop)
     {

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Core.Noise;
@@ -23,8 +23,13 @@ namespace FedActors.Analyses.Trainers;
 public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan Training, EvaluationPlan Evaluation)
     : IJobModel
 {
+    private const string TrustInScript = "Epsilon trusts the training script in one thing: a patient's gradient and "
+        + "prediction depend on no other patient. Each node tests this with made-up patients, which finds honest "
+        + "mistakes but no hostile code. The node itself samples, clips and adds the noise.";
+
     // All hospitals of a process ask for these values in every round. A field would survive a copy by 'with'.
     private static readonly ConditionalWeakTable<TrainingJob, StepNoise> Noises = [];
+    private static readonly ConditionalWeakTable<TrainingJob, TrainingBudget> Budgets = [];
     private static readonly ConditionalWeakTable<TrainingJob, string> Descriptions = [];
     private static readonly ConditionalWeakTable<JobContext, CompiledJob> Compiled = [];
 
@@ -44,7 +49,21 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
 
     public bool HasNoise => Job.HasNoise;
 
-    /// <summary>The noise of the rounds of training; null if the job has none.</summary>
+    /// <summary>Whether the job trains with the recipe for noise. It does unless it tunes its steps or its
+    /// noise itself.</summary>
+    public bool FollowsRecipe =>
+        Privacy is { ClipsPatients: true, Epsilon: not null, DerivesClip: true, SamplingRate: 1 }
+        && Training is { Algorithm: Algorithm.FedAvg, LearningRate: 0, LocalSteps: 1, L2: 0 }
+        && Model.Kind is not (ModelKind.Mlp or ModelKind.Cox);
+
+    /// <summary>Whether the job tests its final model with noise, if enough patients are held out.</summary>
+    public bool MayTestWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyTest() is null;
+
+    /// <summary>How the job divides its privacy budget; null if it has no noise.</summary>
+    public TrainingBudget? Budget => HasNoise ? Budgets.GetValue(this, job => new TrainingBudget(job)) : null;
+
+    /// <summary>The noise of the rounds of training; null if the job has none. A step of the recipe can have more.
+    /// </summary>
     public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
 
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
@@ -97,7 +116,8 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     public int Rounds => Training.Rounds;
 
     /// <inheritdoc/>
-    public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0 && !Model.IsProgram;
+    public bool NeedsNominalPatients =>
+        HasNoise && Job.Settings.Patients == 0 && (Privacy.ClipsPatients || !Model.IsProgram);
 
     /// <inheritdoc/>
     public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
@@ -115,13 +135,38 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     public TrainingJob With(Preparation preparation)
     {
         var model = Model.With(preparation);
-        return this with { Model = model, Training = Training.For(model) };
+        return this with { Model = model, Training = FollowsRecipe ? Training : Training.For(model) };
     }
 
-    /// <summary>The job with the inputs that its sums have decided.</summary>
-    /// <param name="description">The <see cref="Description"/> of the decided job.</param>
-    /// <exception cref="JsonException">The description is damaged.</exception>
-    public TrainingJob Decide(string description) => With(ModelJson.Parse(description).Preparation);
+    /// <summary>The algorithm in one word.</summary>
+    public string NameMethod() => FollowsRecipe ? "recipe" : EnumText.Of(Training.Algorithm);
+
+    /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
+    public double[] ReadWeights(GlobalModel stored) =>
+        stored.IsEmpty ? [.. Model.Layout.Start(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
+
+    /// <summary>Why no sum with noise can test the final model, in a sentence; null if one can.</summary>
+    public string? FindObstacleToNoisyTest()
+    {
+        if (Privacy is not { ClipsPatients: true, Epsilon: not null })
+            return "A test with noise needs a mode that protects patients, and epsilon instead of noise-multiplier.";
+        if (!Evaluation.ByHospitals || Evaluation.HeldOut == 0)
+            return "The job has evaluation.by-hospitals = off, or holds no patient out.";
+        if (Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real))
+            return "A test with noise needs one column as the target.";
+        var lacksRange = Model.IsProgram && Model.Outcome == OutcomeKind.Real && FindTargetRange() is null;
+        return lacksRange ? "A test with noise needs the target's range in the dictionary." : null;
+    }
+
+    /// <summary>The declared range of a numeric target, in the units of the model; null if it has none.</summary>
+    public (double Low, double High)? FindTargetRange()
+    {
+        var target = Model.Preparation.Target;
+        if (Job.Columns.Find(target.Column) is not { Minimum: { } low, Maximum: { } high })
+            return null;
+        var centre = target.Centre ?? 0;
+        return ((low - centre) / Model.Unit, (high - centre) / Model.Unit);
+    }
 
     /// <summary>A step in which the hospitals answer a question about this model.</summary>
     public SumStep Ask(string name, IQuestion question) => new(name, Job, question) { Patients = Persons };
@@ -129,9 +174,10 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     /// <summary>What officers must know of the model and its training.</summary>
     public Disclosure Disclose(int mostRounds) => new(mostRounds)
     {
-        Method = OnlyTests ? null : EnumText.Of(Training.Algorithm),
+        Method = OnlyTests ? null : NameMethod(),
         Work = OnlyTests ? [] : [DescribeWork()],
         Noise = Noise is { } noise ? [noise] : [],
+        Trusted = Model.IsProgram && Privacy.ClipsPatients ? [TrustInScript] : [],
         CanHoldRows = TrainsWithoutNoise,
         RunsProgram = Model.IsProgram,
         HeldOut = Evaluation.HeldOut,
@@ -167,7 +213,7 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
             return null;
         var trained = ModelJson.Read(description);
         if (IsDecided)
-            return trained.HasWeightsOf(Model) ? "" : null;
+            return RestoreFills(trained).HasWeightsOf(Model) ? "" : null;
 
         // Weights fit only the inputs that they were trained on.
         var fits = trained.Preparation.Completes(Model.Preparation)
@@ -178,23 +224,34 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     // Does not print all properties, because the layout of an untrusted job can be too large.
     public override string ToString() => $"{Job}";
 
+    // The recipe finds its fills anew, so those of an earlier model do not matter.
+    private ModelPlan RestoreFills(ModelPlan trained)
+    {
+        var preparation = trained.Preparation;
+        if (!FollowsRecipe || preparation.Inputs.Length != Model.Preparation.Inputs.Length)
+            return trained;
+        var inputs = preparation.Inputs.Zip(Model.Preparation.Inputs, (input, own) => input with { Fill = own.Fill });
+        return trained.With(preparation with { Inputs = [.. inputs] });
+    }
+
     private string DescribeWork()
     {
         if (Model.IsProgram)
             return $"trains a model with your own program '{Model.Trainer}'";
-        var target = string.Join(", ", Model.Preparation.Target.Columns);
-        return $"fits a model ({EnumText.Of(Model.Kind)}) that predicts {target}";
+        return $"fits a model ({EnumText.Of(Model.Kind)})";
     }
 
     private StepNoise PlanNoise()
     {
+        var budget = Budget!;
+        var weights = Math.Max(1, Model.Layout.Length);
+        if (FollowsRecipe)
+            return budget.PlanNoise(budget.PartsPerRound, weights, Training.Rounds);
         var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;
-        return new StepNoise(Privacy, Math.Max(1, Model.Layout.Length), SecureAggregation.WeightCap)
+        return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)
         {
-            Share = 1 - Privacy.EvaluationShare,
+            Parts = budget.PartsPerRound,
             Rounds = Training.Rounds,
-            // Mode hospital releases the whole update at once.
-            SumsPerRound = Privacy.Mode == PrivacyMode.Hospital ? 1 : Training.LocalSteps,
             RingBits = Privacy.IsDistributed ? sharedBits : null,
         };
     }

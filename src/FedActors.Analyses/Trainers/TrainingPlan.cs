@@ -20,14 +20,15 @@ public sealed record TrainingPlan(
         + "optimiser at the coordinator. newton: the exact fit of a regression, as with pooled data. See "
         + "docs/strategies.md. A regression without noise has the default newton.")]
     Algorithm Algorithm = Algorithm.FedAvg,
-    [Setting("Rounds of training. newton stops as soon as it has converged; its default limit is 500.",
-        Minimum = 1, Maximum = 1_000_000)]
+    [Setting("Rounds of training. newton stops as soon as it has converged; its default limit is 500. The recipe for "
+        + "noise has the default 20.", Minimum = 1, Maximum = 1_000_000)]
     int Rounds = 60,
     [Setting("Gradient steps that a hospital takes in a round. newton takes none.", Minimum = 1, Maximum = 1_000_000)]
     int LocalSteps = 5,
     [Setting("Length of a gradient step, above 0. auto: 0.5, or less with many inputs, because inputs that repeat "
         + "each other need short steps: 16 divided by the number of inputs. If the target is a number: 2 divided "
-        + "by the number of inputs.", Default = "auto", Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
+        + "by the number of inputs. With noise for patients, auto chooses the recipe: see docs/privacy.md.",
+        Default = "auto", Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     double LearningRate = 0,
     [Setting("Patients in a gradient step: a number, or full for all.", Default = "full", Minimum = 1, Word = "full")]
     int? BatchSize = null,
@@ -37,6 +38,9 @@ public sealed record TrainingPlan(
 {
     /// <summary>The default limit of an exact fit. Newton needs about 7 rounds, L-BFGS can need hundreds.</summary>
     public const int RoundsOfExactFit = 500;
+
+    /// <summary>The default steps of the recipe for noise.</summary>
+    public const int RoundsOfRecipe = 20;
 
     /// <summary>For a job that only tests a finished model.</summary>
     public static TrainingPlan None { get; } = new(Algorithm.Sum, Rounds: 0, L2: 0);

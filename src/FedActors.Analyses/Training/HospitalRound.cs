@@ -10,7 +10,6 @@ using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -89,7 +88,7 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
         var sum = new long[Model.Length];
-        await training.ReleaseAsync((IClipsPatients)Trainer, Model.Parameters.ToArray(), sum, stop);
+        await training.ReleaseAsync(ClippedGradients.Find(Trainer)!, Model.Parameters.ToArray(), sum, stop);
         Code.EncodeWhole(sum, input.Noise!.NominalPatients, encoded.Span);
         return new StepOutcome(training.Cause is not null, training.Cause);
     }
@@ -99,7 +98,8 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
     {
         var patients = input.Noise!.NominalPatients;
         var update = new double[Model.Length];
-        await training.TrainAsync((IClipsPatients)Trainer, patients, Model.Parameters.ToArray(), update, stop);
+        var trainer = ClippedGradients.Find(Trainer)!;
+        await training.TrainAsync(trainer, patients, Model.Parameters.ToArray(), update, stop);
 
         // Only the noisy values and the public weight leave the hospital.
         var details = new UpdateDetails(Code.LimitWeight(patients));

@@ -3,6 +3,7 @@
 //      steps as a hospital in the whole federated job (rounds × local-steps), with the job's learning rate and initial
 //      weights. There is no randomness: the same patients and plan give the same bits.
 
+using System.Numerics.Tensors;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
@@ -23,7 +24,9 @@ public static class LocalFit
         if (OneClass(model, patients) is { } constant)
             return constant;
         if (model is SecondOrderModel secondOrder)
-            return Minimise(secondOrder, patients, job.Training.L2);
+            return job.FollowsRecipe
+                ? MinimiseStandardised(secondOrder, patients)
+                : Minimise(secondOrder, patients, job.Training.L2);
         double[] parameters = [.. model.Layout.Start(job.Job.Terms.Seed)];
         var update = new double[model.Layout.Length];
         var whole = job.Training with
@@ -38,7 +41,7 @@ public static class LocalFit
         if (outcome.HasFailed)
             throw new FaultException(
                 Divergence.Fault("The training of a model for the comparison diverged: its weights are not finite."));
-        System.Numerics.Tensors.TensorPrimitives.Add(parameters, update, parameters);
+        TensorPrimitives.Add(parameters, update, parameters);
         return parameters;
     }
 
@@ -59,6 +62,34 @@ public static class LocalFit
             ? (RegressionFaults.Separation, "The inputs separate the outcomes, so no finite fit exists.")
             : (RegressionFaults.NotConverged, $"The fit has not converged in {search.Sums} steps.");
         throw new FaultException(new Fault(number, what, "job.training.l2", "Raise job.training.l2."));
+    }
+
+    // The recipe has no penalty to share. So the fit gets standardised inputs, and a prior that gives a score the
+    // deviation 2.
+    private static double[] MinimiseStandardised(SecondOrderModel model, PatientTable patients)
+    {
+        var features = patients.Features;
+        var centres = new double[features];
+        var squares = new double[features];
+        for (var row = 0; row < patients.Rows; row++)
+        {
+            TensorPrimitives.MultiplyAdd(patients.Row(row), 1.0 / patients.Rows, centres, centres);
+            TensorPrimitives.MultiplyAdd(patients.Row(row), patients.Row(row), squares, squares);
+        }
+        double[] scales = [.. centres.Zip(squares, (mean, sum) => ChooseScale(sum / patients.Rows - mean * mean))];
+
+        var parameters =
+            Minimise(model, patients.Rescale(centres, scales, weights: null, offsets: null), features / 4.0);
+        var outputs = model.Layout.Outputs;
+        for (var output = 0; output < outputs; output++)
+        {
+            var own = parameters.AsSpan(output * features, features);
+            TensorPrimitives.Divide(own, scales, own);
+            parameters[outputs * features + output] -= TensorPrimitives.Dot<double>(own, centres);
+        }
+        return parameters;
+
+        static double ChooseScale(double variance) => variance > 1e-12 ? Math.Sqrt(variance) : 1;
     }
 
     // If all patients have the same label, there is no finite fit, because the bias has no penalty. The model then only

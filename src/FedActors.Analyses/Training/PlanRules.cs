@@ -1,5 +1,4 @@
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Faults;
@@ -73,10 +72,11 @@ public static class PlanRules
         var ofMode = job.Privacy.Mode == PrivacyMode.Hospital ? CheckWholeHospitals(job.Privacy) : CheckClipping(job);
         foreach (var fault in ofMode)
             yield return fault;
-        if (job.Privacy.EvaluationShare != 0 && !CanEvaluateWithNoise(job))
-            yield return NeedOthers("evaluation-share",
-                "An evaluation with noise needs a table with a target of yes or no, a mode that protects patients, "
-                    + "and epsilon instead of noise-multiplier.", "Remove evaluation-share.");
+        if (job.Privacy is { EvaluationShare: > 0 } and not { ClipsPatients: true, Epsilon: not null })
+            yield return NeedOthers("evaluation-share", job.FindObstacleToNoisyTest()!, "Remove evaluation-share.");
+        if (job.FollowsRecipe && job.SecureAggregation.RingBits == 32)
+            yield return Conflict("secure-aggregation.ring-bits", "The recipe for noise needs more than 32 bits.",
+                "Set ring-bits = 64, or remove the key.");
         if (job.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "Set job.training.algorithm = fedavg, or mode = off.");
@@ -91,11 +91,6 @@ public static class PlanRules
     private static IEnumerable<Fault> CheckClipping(TrainingJob job)
     {
         var model = job.Model;
-        if (model.IsProgram)
-            yield return RefuseMode(
-                "The node cannot limit what one patient adds to the result of a program. So its noise cannot protect "
-                    + "single patients.",
-                "Set mode = hospital or off, or train a model of FedActors. See docs/trainers.md.");
         if (!ModelTraits.Of(model.Kind).IsAdditive)
             yield return RefuseMode(
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
@@ -118,12 +113,6 @@ public static class PlanRules
                 "In mode hospital, all patients train in each round. So a sampling rate would lower the charged "
                     + "epsilon, but protect nobody.", "Remove sampling-rate.");
     }
-
-    private static bool CanEvaluateWithNoise(TrainingJob job) => job is
-    {
-        Model: { Kind: ModelKind.LogisticRegression or ModelKind.Mlp, Outcome: OutcomeKind.Binary },
-        Privacy: { Epsilon: not null, Mode: not PrivacyMode.Hospital },
-    };
 
     private static Fault Conflict(string key, string what, string fix) =>
         SettingFault.Describe(InputFaults.NotAllowedTogether, key, what, fix);

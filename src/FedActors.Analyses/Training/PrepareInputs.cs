@@ -59,9 +59,8 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
             DistinctPatients = found.Patients < found.Rows ? found.Patients : 0,
         };
 
-    // The job without its small groups. With noise, no sum has counted them.
-    private TrainingJob FindAllowed(State state) =>
-        job.HasNoise ? job : _allowed.GetValue(state.Find<AllowedGroups>()!, Restrict);
+    // The job without its small groups.
+    private TrainingJob FindAllowed(State state) => _allowed.GetValue(state.Find<AllowedGroups>()!, Restrict);
 
     private TrainingJob Restrict(AllowedGroups groups)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Trainers;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
@@ -28,7 +29,8 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// <param name="NoiseMultiplier">The standard deviation of the whole noise, divided by the clip.</param>
 /// <param name="Enforced">The cost that a ledger is charged.</param>
 /// <param name="Shown">Epsilon by privacy-loss distributions at the same delta, for continuous noise.</param>
-/// <param name="Course">The enforced epsilon after some numbers of rounds, including the first and the last.</param>
+/// <param name="Course">The enforced epsilon after some numbers of rounds, including the first and the last.
+/// Empty for the recipe, and for other analyses.</param>
 /// <param name="SignalToNoise">An upper bound: the length of one step's sum of gradients, divided by the length of its
 /// noise. It assumes that all gradients have the length of the clip and the same direction. Null if the job's size is
 /// unknown.</param>
@@ -45,17 +47,31 @@ public sealed record PrivacyForecast(
 
     private static readonly double[] DropoutShares = [0.1, 0.2, 0.3];
 
-    /// <summary>Computes the forecast. Its noise and its rounds are those of the job's first step with noise.</summary>
+    /// <summary>Whether the patients suffice; null unless the job trains a known model and clips patients.</summary>
+    public PatientSupply? Supply { get; init; }
+
+    /// <summary>The same for an analysis that trains no model.</summary>
+    public PatientNeed? Need { get; init; }
+
+    /// <summary>Null if the patients are unknown.</summary>
+    public Sufficiency? Sufficiency => Need?.IsMet switch
+    {
+        true => Training.Sufficiency.Enough,
+        false => Training.Sufficiency.TooFew,
+        null => Supply?.Verdict,
+    };
+
+    /// <summary>Whether the patients suffice, in plain words.</summary>
+    public string? Verdict => Supply?.Describe() ?? Need?.Describe();
+
+    /// <summary>Computes the forecast. Its noise and its rounds are those of most of the job's sums.</summary>
     /// <param name="run">A job with noise.</param>
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6029:
     /// the accountants contradict each other.</exception>
     public static PrivacyForecast Of(AnalysisRun run, JobSize? size)
     {
-        var noise = run.Limits.Noise[0];
-        var terms = size is { } whole ? noise.Price(whole.Hospitals) : noise.Price();
-        var isOnlyStep = run.Limits.Noise.Length == 1;
-        var enforced = isOnlyStep ? terms.Cost : run.Price(size?.Hospitals);
-
+        var noise = run.Limits.MainNoise!;
+        var enforced = run.Price();
         var accountant = ComposeAll(run);
         var shown = accountant.Spent(noise.Privacy.Delta).Epsilon;
         if (shown > enforced.Epsilon * (1 + 1e-6) + 1e-4)
@@ -64,8 +80,15 @@ public sealed record PrivacyForecast(
                 "job.privacy", "Report it: the two accountants must not contradict each other."));
 
         var found = MembershipBound.Found(accountant, FalseAlarms);
-        var forecast = new PrivacyForecast(
-            noise.Multiplier, enforced, shown, TraceCourse(noise, terms), null, [], found);
+        // Only a tuned training has equal rounds.
+        var course = run.Model is TrainingJob { FollowsRecipe: false, OnlyTests: false } ? TraceCourse(noise) : [];
+        var forecast = new PrivacyForecast(noise.Multiplier, enforced, shown, course, null, [], found);
+        if (run.Model is TrainingJob { OnlyTests: false } training)
+        {
+            var counted = size is { } given ? training with { Patients = given.Patients } : training;
+            var hospitals = size?.Hospitals ?? Math.Max(run.Job.Cohort.Minimum, noise.Privacy.MinimumSurvivors);
+            forecast = forecast with { Supply = PatientSupply.Measure(counted, hospitals) };
+        }
         if (size is not { } known)
             return forecast;
         return forecast with
@@ -85,17 +108,17 @@ public sealed record PrivacyForecast(
         + FormattableString.Invariant($"{Found * 100:0.0} in 100 of the ")
         + (mode == PrivacyMode.Hospital ? "hospitals that did" : "patients who did") + "; blind guessing finds 1.";
 
-    private static PldAccountant ComposeAll(AnalysisRun run) =>
-        run.Limits.Noise.Aggregate(PldAccountant.Empty, (soFar, noise) => soFar.Compose(noise.Price().Whole));
+    private static PldAccountant ComposeAll(AnalysisRun run) => PldAccountant.Empty.Compose(run.Budget!.Terms.Whole);
 
-    private static ImmutableArray<(long Rounds, double Epsilon)> TraceCourse(StepNoise noise, PrivacyTerms terms)
+    // Each point includes the job's other sums. The last one includes the reserve.
+    private static ImmutableArray<(long Rounds, double Epsilon)> TraceCourse(StepNoise noise)
     {
-        long[] after = [1, noise.Rounds / 4, noise.Rounds / 2, noise.Rounds, terms.Releases];
-        return [.. after.Where(count => count > 0).Distinct().Order().Select(count => (count, EpsilonAfter(count)))];
-
-        double EpsilonAfter(long count) => RdpAccountant.Integer
-            .Compose(terms.Release with { Steps = terms.Release.Steps * count })
-            .Spent(noise.Privacy.Delta).Epsilon;
+        var budget = noise.Budget;
+        var others = budget.Parts - noise.Rounds * noise.Parts;
+        var spare = (budget.Reserve + noise.Parts - 1) / noise.Parts;
+        long[] after = [1, noise.Rounds / 4, noise.Rounds / 2, noise.Rounds, noise.Rounds + spare];
+        return [.. after.Where(count => count > 0).Distinct().Order()
+            .Select(count => (count, budget.ComputeEpsilon(others + count * noise.Parts)))];
     }
 
     private static DropoutForecast Dropout(Quorum quorum, StepNoise noise, JobSize size, double share)

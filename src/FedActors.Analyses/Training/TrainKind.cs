@@ -32,7 +32,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     public static IAnalysis Outline(JobContext job)
     {
         var outline = TrainingBinder.Outline(new TrainKind().ReadSettings(job), job);
-        return new Sequence(TrainingRounds.Alone(outline), new EvaluateWithNoise(outline));
+        return outline.HasNoise ? new Sequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
     }
 
     protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
@@ -42,9 +42,26 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         var groups = new CountGroups(job.Inputs);
         yield return groups;
-        if (!job.HasNoise)
-            yield return new CheckHospitals(job.Job, groups.Cohort);
+        // Exact sums would reveal more than the epsilon of a job with noise says.
+        yield return job.HasNoise
+            ? new Sequence(ListPartsWithNoise(job))
+            : new Sequence(ListExactParts(job, groups.Cohort, patientsPerCoefficient));
+    }
 
+    private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
+    {
+        yield return new Publication(new Disclosure(0), (_, result) => result.WithModel(job));
+        yield return new CountWithNoise(job);
+        yield return job.FollowsRecipe ? RecipeTraining.Compose(job) : TrainingRounds.Alone(job);
+        if (!job.FollowsRecipe && ModelTraits.Of(job.Model.Kind).HasHessian)
+            yield return new TrainedRegression(job, _ => job);
+        yield return new EvaluateWithNoise(job);
+    }
+
+    private static IEnumerable<IAnalysis> ListExactParts(
+        TrainingJob job, CountCohort cohort, int patientsPerCoefficient)
+    {
+        yield return new CheckHospitals(job.Job, cohort);
         var inputs = new PrepareInputs(job);
         yield return inputs;
         // With its inputs and its target, the model of the result can be applied.
@@ -57,12 +74,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, inputs.JobIn);
-
-        // Exact sums would reveal more than the epsilon of a job with noise says.
-        if (job.HasNoise)
-            yield return new EvaluateWithNoise(job);
-        else
-            yield return new Sequence(ListExactTests(job, inputs.JobIn));
+        yield return new Sequence(ListExactTests(job, inputs.JobIn));
     }
 
     private static IEnumerable<IAnalysis> ListExactTests(TrainingJob job, Func<State, TrainingJob> jobIn)

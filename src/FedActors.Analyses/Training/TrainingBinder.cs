@@ -1,9 +1,9 @@
 using System.Text.Json;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
-using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 
@@ -16,7 +16,7 @@ internal static class TrainingBinder
     /// <exception cref="FaultException">The settings do not fit together, or do not fit the dictionary.</exception>
     public static TrainingJob Bind(TrainSettings settings, JobContext context)
     {
-        var dictionary = new DataDictionary(context.Dictionary);
+        var dictionary = context.Columns;
         var job = Read(settings, context);
         var declared = DeclaredInputs.Bind(job.Model.Preparation, dictionary, job.Inputs.Use);
         job = job with { Model = job.Model.With(declared) };
@@ -46,18 +46,20 @@ internal static class TrainingBinder
     {
         var model = settings.Model.ToPlan().With(settings.ToPreparation());
 
-        // A job that scales all its inputs itself gets the learning rate of inputs with a deviation of 1.
-        var training = model.IsDecided ? settings.Training.For(model) : settings.Training;
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
         var metrics = evaluation.Metrics.OrderBy(metric => metric.Name != evaluation.Metric);
-        return new TrainingJob(context, model, training, evaluation with { Metrics = [.. metrics] });
+        var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] });
+        // A job that scales all its inputs itself gets the learning rate of inputs with a deviation of 1.
+        return model.IsDecided ? job.With(model.Preparation) : job;
     }
 
     private static TrainingJob AddConstants(TrainingJob job, PublicConstants constants)
     {
         var scaled = constants.Scale(job.Model.Preparation);
         var model = job.Model.With(scaled);
+        if (job.FollowsRecipe)
+            return job with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
         var squaredLength = Math.Max(model.Features.Length, constants.BoundSquaredLength(scaled));
         job = job with { Model = model, Training = job.Training.For(model, squaredLength) };

@@ -63,12 +63,8 @@ public static class TrainingCheck
                 + $"as the sum of {hospitals} hospitals' updates can be. The model will hardly learn anything. Protect "
                 + "patients instead, with patient-distributed.";
 
-        var overGradient = noiseLength * hospitals / (job.Privacy.SamplingRate * job.Patients);
-        if (job.Privacy.Mode == PrivacyMode.PatientLocal && job.Patients > 0 && overGradient > 1)
-            yield return "In a hospital of average size the noise of a step is "
-                + FormattableString.Invariant($"{overGradient:0.#} times as long as the gradient can be. ")
-                + "The model learns only from the mean over many hospitals and steps. Mode patient-distributed needs "
-                + "less noise.";
+        if (PatientSupply.Measure(job, hospitals) is { Verdict: Sufficiency.TooFew } supply)
+            yield return supply.Describe();
     }
 
     private static Fault? CheckFailures(TrainingJob job, IReadOnlyList<RoundRecord> rounds)

@@ -63,7 +63,7 @@ public sealed record TrainingLimits(
             return [CheckAlgorithm(Algorithm.Sum)];
 
         var algorithm = CheckAlgorithm(job.Training.Algorithm);
-        if (job.IsExactFit)
+        if (job.IsExactFit || job is { FollowsRecipe: true, Model.IsProgram: false })
             return [algorithm, CheckWeights(job.Model)];
         // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
         if (job.Model.IsProgram)

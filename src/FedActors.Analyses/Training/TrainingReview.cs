@@ -5,7 +5,6 @@ using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
@@ -21,8 +20,7 @@ public static class TrainingReview
         if (iterations.IsEmpty)
             return result;
 
-        var algorithm = EnumText.Of(job.Training.Algorithm);
-        var summary = new TrainingSummary(algorithm, iterations.Length, job.Training.L2, job.Job.Terms.Seed);
+        var summary = new TrainingSummary(job.NameMethod(), iterations.Length, job.Training.L2, job.Job.Terms.Seed);
         var included = RoundSummary.CountRounds(iterations);
         var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
         result = result.WithTraining(summary)

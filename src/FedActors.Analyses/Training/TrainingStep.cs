@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
-using FedActors.Core.Privacy;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -50,9 +48,10 @@ public sealed record TrainingStep : Step
     public override ValueTask<Readiness> PrepareAsync(IJobData data)
     {
         var trainer = ((ITrainingData)data).Trainer;
-        var clipsPatients = Job.Privacy.Mode is PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed;
-        if (!clipsPatients || trainer is IClipsPatients)
+        if (!Job.Privacy.ClipsPatients)
             return trainer.PrepareAsync(Job, default);
+        if (ClippedGradients.Find(trainer) is not null)
+            return ClippedGradients.PrepareAsync(trainer, Job, Weights);
 
         var misfit = new Fault(TrainingFaults.PrivacyNotTrained,
             "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",

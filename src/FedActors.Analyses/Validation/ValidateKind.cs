@@ -12,6 +12,8 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
 
     public override string Summary => "Tests a score or a finished model on all selected patients.";
 
+    protected override bool AllowsNoise => true;
+
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) =>
         new Sequence(new ValidationJob(settings, job).ListParts());
 }

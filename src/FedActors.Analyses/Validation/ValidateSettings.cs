@@ -10,11 +10,12 @@ namespace FedActors.Analyses.Validation;
 /// <summary>The keys of <c>analysis = validate</c>. docs/analyses.md explains them.</summary>
 public sealed record ValidateSettings
 {
-    [Setting("The outcome: a column or an expression. A model from model.from brings its own.", Example = "died")]
+    [Setting("The outcome: a column or an expression. A model from model.from brings its own.", Example = "died",
+        IsExpression = true)]
     public string? Target { get; init; }
 
     [Setting("A column or an expression: a risk if the target is yes or no, and else a number. Give either this or "
-        + "model.from.", Example = "\"plogis(-5 + 0.04 * age)\"")]
+        + "model.from.", Example = "\"plogis(-5 + 0.04 * age)\"", IsExpression = true)]
     public string? Prediction { get; init; }
 
     [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "

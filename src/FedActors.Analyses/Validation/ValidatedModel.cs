@@ -5,6 +5,7 @@ using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
@@ -29,7 +30,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     {
         _job = ReadJob(settings, job);
         _preparation = _job.Model.Preparation;
-        _dictionary = new DataDictionary(job.Dictionary);
+        _dictionary = job.Columns;
         _identity = job.StartWeights is { } weights
             ? $"SHA-256 {_job.Identify(weights)}"
             : $"that of job {job.Terms.StartFrom ?? throw RefuseDamage()}";
@@ -59,6 +60,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
     public Disclosure Limits => _job.Disclose(mostRounds: 0) with
     {
         Columns = ReachedColumns.List(_job.Inputs),
+        Variables = ReachedColumns.ListVariables(_job.Inputs),
+        Noise = [],
         Work = [$"tests a finished model ({NameKind()})", $"Model: {_identity}"],
     };
 
@@ -95,6 +98,15 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public Predictor CreatePredictor(State state, Selection selection) =>
         FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
+
+    public ValueRange RequireRanges()
+    {
+        if (Outcome != OutcomeKind.Real)
+            return ValueRange.YesOrNo;
+        NoisyCohort.RequireRange(Read(Target.Column), Key);
+        var (low, high) = _job.FindTargetRange()!.Value;
+        return new ValueRange(low, high);
+    }
 
     public JobResult Finish(State state, JobResult result)
     {

@@ -5,6 +5,7 @@ using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -37,7 +38,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         if (!settings.Evaluation.Metrics.IsEmpty)
             throw SettingFault.Forbid("evaluation.metrics", "only the hospitals' own program computes metrics");
 
-        var dictionary = new DataDictionary(job.Dictionary);
+        var dictionary = job.Columns;
         RequireSameMeaning(settings.PredictionColumns, dictionary);
         _target = ExpressionText.Read(target, "target", dictionary);
         _prediction = ExpressionText.Read(prediction, "prediction", dictionary);
@@ -56,10 +57,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         ? OutcomeKind.Real
         : OutcomeKind.Binary;
 
-    public Disclosure Limits => new(MostRounds: 0)
-    {
-        Work = ["tests a prediction", $"Target: {_target.Name}", $"Prediction: {NamePrediction()}"],
-    };
+    public Disclosure Limits => new(MostRounds: 0) { Work = ["tests a prediction"] };
 
     public string? Inherit(JobResult earlier)
     {
@@ -93,6 +91,15 @@ internal sealed class ValidatedScore : IValidated, IHeir
         return new(new Predictions(_prediction.Evaluate(records), truth) { Patients = records.Patients });
     };
 
+    public ValueRange RequireRanges()
+    {
+        if (Outcome == OutcomeKind.Binary && !_prediction.Range.IsWithin(ValueRange.YesOrNo))
+            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "prediction",
+                "The target is yes or no, but the dictionary allows predictions that are not between 0 and 1.",
+                "Write plogis(...) around a linear predictor, or declare the column's range.");
+        return NoisyCohort.RequireRange(_target, "target");
+    }
+
     public JobResult Finish(State state, JobResult result)
     {
         var target = _target is { Column.Values: [_, var yes] } ? $"{_target.Name} = {yes}" : _target.Name;
@@ -112,9 +119,6 @@ internal sealed class ValidatedScore : IValidated, IHeir
         var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
         return $"plogis({string.Join(" + ", terms)})";
     }
-
-    private string NamePrediction() =>
-        _job.Terms.StartFrom is { } earlier ? $"the score of job {earlier}" : _prediction.Name;
 
     // An undeclared column is no fault here, because the job may name another target.
     private static void RequireSameMeaning(ImmutableArray<ColumnMeaning> meanings, DataDictionary dictionary)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
@@ -20,6 +21,7 @@ internal sealed class ValidationJob
     private const int MostDecisions = 100;
 
     private readonly JobContext _job;
+    private readonly ValidateSettings _settings;
     private readonly TestSettings _test;
     private readonly IValidated _validated;
     private readonly Selection _selection = new();
@@ -33,6 +35,7 @@ internal sealed class ValidationJob
             throw SettingFault.Forbid("start-from", "a validation trains no model");
 
         _job = job;
+        _settings = settings;
         _test = settings.Evaluation;
         _validated = settings.Model.Description is null
             ? new ValidatedScore(settings, job)
@@ -45,7 +48,10 @@ internal sealed class ValidationJob
 
     private TargetPlan Target => _validated.Finished?.Model.Preparation.Target ?? new TargetPlan();
 
-    public IEnumerable<IAnalysis> ListParts()
+    public IEnumerable<IAnalysis> ListParts() =>
+        _job.HasNoise ? new NoisyValidation(_settings, _job, _validated, _selection).ListParts() : ListExactParts();
+
+    private IEnumerable<IAnalysis> ListExactParts()
     {
         var finished = _validated.Finished;
         var cohort = new CountCohort(_job, _selection, finished is null ? null : _validated.Limits.Columns);
@@ -114,6 +120,10 @@ internal interface IValidated : IAnalysis
     void AddTo(Selection selection);
 
     Predictor CreatePredictor(State state, Selection selection);
+
+    /// <summary>For a job with noise: the range of the target, in the units of the predictions.</summary>
+    /// <exception cref="FaultException">The dictionary does not bound the target, or a risk.</exception>
+    ValueRange RequireRanges();
 
     Step? IAnalysis.NextStep(State state) => null;
 

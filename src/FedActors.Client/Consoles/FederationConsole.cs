@@ -3,6 +3,8 @@ using System.IO.Compression;
 using System.Text;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
+using FedActors.Client.Sealed;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Consoles;
 using FedActors.Reports.Serving;
 using FedActors.Runtime.Api;
@@ -112,13 +114,28 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
             MayPause = hub.Allows<PauseJob>(),
             MayAbort = hub.Allows<AbortJob>(),
         };
+        if (status.IsDone && model.MayExport)
+            model = model with { Result = await FetchResultAsync(visit, status.Name) };
+        if (model.MayExport)
+            model = model with { Note = await DescribeResultAsync(visit, status) };
         return visit.Show<JobPage>($"Job {grid.Job}", model);
     }
 
+    private Task<OpenResult> FetchResultAsync(Visit visit, string job) =>
+        hub.UseAsync(node => OperatorClient.FetchResultAsync(node, job, visit.Cancel), visit.Cancel);
+
+    private async Task<string> DescribeResultAsync(Visit visit, JobStatus job) =>
+        (await hub.AskAsync<StudyDetails>(new ShowStudy(job.Study), visit.Cancel)).DescribeResult(job.Name);
+
     private async Task<IResult> ShowReportAsync(Visit visit, string job)
     {
-        var result = await hub.UseAsync(node => OperatorClient.FetchResultAsync(node, job, visit.Cancel), visit.Cancel);
-        return visit.ShowReport(result.RequireResult());
+        var opened = await FetchResultAsync(visit, job);
+        var study = await hub.AskAsync<StudyDetails>(
+            new ShowStudy(opened.Evidence.Claim.Study.Plan.Name), visit.Cancel);
+        var result = opened.RequireResult();
+        return visit.ShowReport(ResultExport.FindOutdated(opened.Evidence, study) is { } outdated
+            ? result.Warn(StudyFaults.ResultOutdated, outdated)
+            : result);
     }
 
     // The archive holds exactly what 'job export --out' writes.

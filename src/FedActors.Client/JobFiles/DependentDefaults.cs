@@ -14,8 +14,26 @@ internal static class DependentDefaults
     // A program may train for hours, and so may the test of a finished model.
     private const string ForPrograms = "job.cohort.deadline = 24h";
 
-    // Shared noise allows one step a round. The job takes as many steps in all as with the usual defaults.
+    // A job that tunes shared noise itself. It takes one step a round, and as many in all as with the usual defaults.
     private const string ForSharedNoise = "job.training { local-steps = 1, rounds = 300 }";
+
+    // A paper wants all invited hospitals in every sum. Each one then needs the smallest share of the noise.
+    private const string ForPapers = "job.privacy.minimum-survivor-share = 1";
+
+    private static readonly string[] OfDropouts = ["cohort.minimum", "privacy.minimum-survivors"];
+
+    private const string ForNoisyTest = "job.privacy.evaluation-share = 0.1";
+
+    private static readonly string ForRecipe =
+        $"job.training {{ local-steps = 1, l2 = 0, rounds = {TrainingPlan.RoundsOfRecipe} }}";
+
+    // With any other value of such a key, a job tunes its training with noise itself.
+    private static readonly (string Key, string Value)[] OfRecipe =
+    [
+        ("training.algorithm", "fedavg"), ("training.learning-rate", "auto"), ("training.local-steps", "1"),
+        ("training.l2", "0"), ("privacy.clip", "auto"), ("privacy.sampling-rate", "1"),
+        ("privacy.noise-multiplier", ""),
+    ];
 
     private static readonly string ForExactFit = $$"""
         job.training { algorithm = newton, rounds = {{TrainingPlan.RoundsOfExactFit}} }
@@ -23,24 +41,41 @@ internal static class DependentDefaults
         """;
 
     /// <summary>The job with these defaults below it.</summary>
-    public static Config AddTo(JobText job, AnalysisKind analysis)
+    public static Config AddTo(JobText job, AnalysisKind analysis) =>
+        List(job, analysis).Select(ConfigurationFactory.ParseString).Aggregate(job.Given, JobText.Stack);
+
+    private static IEnumerable<string> List(JobText job, AnalysisKind analysis)
     {
-        if (Choose(job, analysis) is not { } defaults)
-            return job.Given;
-        return JobText.Stack(job.Given, ConfigurationFactory.ParseString(defaults));
+        if (job.Given.HasPath($"job.model.{FinishedModel.Key}") || IsOfKind(job, ModelKind.External))
+            yield return ForPrograms;
+        if (analysis.SettingsType != typeof(TrainSettings))
+        {
+            if (HasMode(job, PrivacyMode.PatientDistributed) && OfDropouts.All(key => job.Peek(key) == ""))
+                yield return ForPapers;
+            yield break;
+        }
+        if (IsExactFit(job))
+            yield return ForExactFit;
+
+        var isShared = HasMode(job, PrivacyMode.PatientDistributed);
+        if (!isShared && !HasMode(job, PrivacyMode.PatientLocal))
+            yield break;
+        if (job.Peek("privacy.noise-multiplier") == "")
+            yield return ForNoisyTest;
+        if (!IsOfKind(job, ModelKind.Mlp) && OfRecipe.All(setting => HasOnly(job, setting.Key, setting.Value)))
+            yield return ForRecipe;
+        else if (isShared)
+            yield return ForSharedNoise;
     }
 
-    private static string? Choose(JobText job, AnalysisKind analysis)
+    private static bool HasMode(JobText job, PrivacyMode mode) => job.Peek("privacy.mode") == EnumText.Of(mode);
+
+    private static bool IsOfKind(JobText job, ModelKind kind) => job.Peek("model.kind") == EnumText.Of(kind);
+
+    private static bool HasOnly(JobText job, string key, string value)
     {
-        if (job.Given.HasPath($"job.model.{FinishedModel.Key}"))
-            return ForPrograms;
-        if (analysis.SettingsType != typeof(TrainSettings))
-            return null;
-        if (job.Peek("model.kind") == EnumText.Of(ModelKind.External))
-            return ForPrograms;
-        if (IsExactFit(job))
-            return ForExactFit;
-        return job.Peek("privacy.mode") == EnumText.Of(PrivacyMode.PatientDistributed) ? ForSharedNoise : null;
+        var given = job.Peek(key);
+        return given == "" || given == value || given == $"{value}.0";
     }
 
     // A regression without noise gets its exact fit, unless the job names another algorithm.

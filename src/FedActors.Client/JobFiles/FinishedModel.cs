@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Validation;
@@ -36,6 +38,9 @@ internal sealed class FinishedModel
     /// <summary>Null for a regression.</summary>
     public ModelPlan? Model { get; private init; }
 
+    /// <summary>The variables that the model may use.</summary>
+    public ImmutableArray<Definition> Variables => KeptVariables.Of(_result).Definitions;
+
     /// <param name="model">The section <c>job.model</c>.</param>
     /// <exception cref="FaultException">FA-4008: there is no such result, or it has no model.</exception>
     internal static FinishedModel Read(HoconReader model)
@@ -70,10 +75,10 @@ internal sealed class FinishedModel
     }
 
     /// <summary>The job without this model's numbers, if the hospitals have them. Else null.</summary>
-    /// <param name="study">As <see cref="SignedStudy.Hash"/>, of the job's study.</param>
-    internal JobContext? Conceal(JobContext job, Digest study)
+    /// <param name="study">The <see cref="SignedStudy.Hash"/> of each version of the job's study.</param>
+    internal JobContext? Conceal(JobContext job, IEnumerable<Digest> study)
     {
-        if (_origin is null || _origin.Study != study)
+        if (_origin is null || !study.Contains(_origin.Study))
             return null;
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
         if (Model is { } model)
@@ -101,7 +106,8 @@ internal sealed class FinishedModel
             return new FinishedModel(result, ReadOrigin(folder));
         if (result.Model is not { } description)
             throw Refuse(model, "The result has no model that predicts for other patients.",
-                "Name a training, or a regression that has converged and has neither strata nor family = cox.");
+                "Name a training, or a regression that shows all its coefficients. Models of survival, strata and "
+                    + "the effects of a job with noise give no prediction.");
         using var file = File.OpenRead(Path.Combine(folder, "model.safetensors"));
         var (layout, numbers) = Safetensors.ReadAll(file);
         var weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);

@@ -1,5 +1,6 @@
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Analyses.Validation;
@@ -18,13 +19,17 @@ internal static class IdleSettings
     public static IEnumerable<IdleSetting> List(JobSettings job, object own, FinishedModel? finished)
     {
         List<Rule> rules = own is TrainSettings train
-            ? [.. ListForAlgorithm(train.Training.Algorithm), .. ListForModel(train.Model)]
+            ? [.. ListForAlgorithm(train.Training.Algorithm), .. ListForModel(train.Model, job.Privacy)]
             : [.. ListWithoutTraining(job)];
         if (own is ValidateSettings)
             rules.Add(new Rule(finished?.Model?.IsProgram != true, "no program of the hospitals tests the model",
                 "name a program's model in model.from",
                 "model.sha256", "model.settings", "evaluation.minimum-patients"));
         rules.AddRange(ListForPrivacy(job.Privacy));
+        rules.Add(new Rule(own is TrainSettings, "a training takes all rows of a patient", "choose another analysis",
+            "privacy.rows-per-patient"));
+        rules.Add(new Rule(own is RegressionSettings && job.Privacy.Mode != PrivacyMode.Off,
+            "no count of patients ends a job with noise", "set privacy.mode = off", "patients-per-coefficient"));
         return rules.Where(rule => rule.Applies)
             .SelectMany(rule => rule.Keys.Select(key => new IdleSetting(key, rule.Reason, rule.Alternative)))
             .DistinctBy(setting => setting.Key);
@@ -61,12 +66,12 @@ internal static class IdleSettings
             $"set training.algorithm = {string.Join(" or ", readers.Select(Names.Of))}", key);
     }
 
-    private static IEnumerable<Rule> ListForModel(ModelSettings model)
+    private static IEnumerable<Rule> ListForModel(ModelSettings model, PrivacyPlan privacy)
     {
         const string OwnSteps = "the hospitals' program chooses its own steps";
         const string UseSettings = "move it into model.settings, which the script reads as task.settings";
         var outcomes = ModelTraits.Of(model.Kind).Outcomes;
-        yield return new Rule(model.Kind == ModelKind.External, OwnSteps, UseSettings,
+        yield return new Rule(model.Kind == ModelKind.External && !privacy.ClipsPatients, OwnSteps, UseSettings,
             "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
         yield return new Rule(model.Kind != ModelKind.External, "FedActors trains this model itself",
             "set model.kind = external", "data.trainer");
@@ -82,10 +87,12 @@ internal static class IdleSettings
     {
         var keys = SettingFields.Of(typeof(PrivacyPlan)).Select(field => $"privacy.{field.Key}");
         yield return new Rule(privacy.Mode == PrivacyMode.Off, "mode = off adds no noise",
-            "set privacy.mode, for example to patient-local", [.. keys.Except(["privacy.mode"])]);
+            "set privacy.mode, for example to patient-distributed", [.. keys.Except(["privacy.mode"])]);
         yield return new Rule(!privacy.IsDistributed, "each hospital adds all the noise itself",
             "set privacy.mode = patient-distributed",
             "privacy.minimum-survivors", "privacy.minimum-survivor-share", "privacy.assumed-colluders");
+        yield return new Rule(privacy.IsDistributed, "the clip bounds the sums of shared noise", "set privacy.clip",
+            "secure-aggregation.range");
     }
 
     private sealed record Rule(bool Applies, string Reason, string Alternative, params string[] Keys);

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Training;
-using FedActors.Client.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -10,7 +9,6 @@ using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Data.Sections;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 
@@ -28,11 +26,11 @@ public sealed class JobFile
     private readonly JobReader _reader;
     private readonly JobContext? _job;
 
-    private JobFile(JobText text, AnalysisCatalog catalog)
+    private JobFile(JobText text, AnalysisCatalog catalog, StudyPlan? study)
     {
         _text = text;
         _catalog = catalog;
-        _reader = new JobReader(text, catalog, _faults);
+        _reader = new JobReader(text, catalog, _faults, study);
         _job = _reader.Read();
     }
 
@@ -57,45 +55,28 @@ public sealed class JobFile
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
 
+    public bool HasQuery => _text.Given.HasPath("job.data.query") || _text.Given.HasPath("job.data.query-file");
+
     /// <summary>What a person who sends this file to a hub must know; null if the file has no query.</summary>
-    public string? QueryNotice => _text.Given.HasPath("job.data.query") || _text.Given.HasPath("job.data.query-file")
+    public string? QueryNotice => HasQuery
         ? "job.data.query is not sent, so any WHERE in it has no effect. Each hospital uses the query of its own "
             + "dataset. To select patients, use job.where."
         : null;
 
     /// <summary>Reads a file, and the files that it names. <see cref="Read"/> reports the faults of its keys.</summary>
     /// <param name="catalog">Null for the built-in analyses.</param>
+    /// <param name="study">The job can use its variables and populations.</param>
     /// <exception cref="FaultException">The file is missing or is not HOCON, or it names no finished model.</exception>
     public static JobFile Open(
-        string path, IEnumerable<KeyValuePair<string, string>> overrides, AnalysisCatalog? catalog = null)
-    {
-        if (!File.Exists(path))
-            throw new FaultException(new Fault(ClientFaults.JobFileMissing, $"There is no file '{path}'.",
-                path, "Give the path of a job file, for example samples/breast-tumour/job.conf."));
-        var text = HoconStructure.ReadFile(
-            path, ClientFaults.JobFileMissing, "Check that this user may read the file.");
-        return Of(text, path, overrides, catalog);
-    }
-
-    /// <summary>The job that <c>model.from</c> names; null if it names a folder, or if the file has no such key.
-    /// </summary>
-    public static string? FindTestedJob(string path)
-    {
-        if (!File.Exists(path))
-            return null;
-        var text = HoconStructure.ReadFile(
-            path, ClientFaults.JobFileMissing, "Check that this user may read the file.");
-        var name = new JobText(text, path, []).Peek("model.from");
-        var folder = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(path) ?? "", name);
-        return HospitalId.IsPlain(name) && !Directory.Exists(folder) ? name : null;
-    }
+        string path, IEnumerable<KeyValuePair<string, string>> overrides, AnalysisCatalog? catalog = null,
+        StudyPlan? study = null) => Of(JobSource.Read(path).Text, path, overrides, catalog, study);
 
     /// <summary>As <see cref="Open"/>, for a text. Its files lie beside <paramref name="path"/>.</summary>
     /// <inheritdoc cref="Open"/>
     public static JobFile Of(
         string text, string path, IEnumerable<KeyValuePair<string, string>> overrides,
-        AnalysisCatalog? catalog = null) =>
-        new(new JobText(text, path, overrides), catalog ?? AnalysisCatalog.BuiltIn);
+        AnalysisCatalog? catalog = null, StudyPlan? study = null) =>
+        new(new JobText(text, path, overrides), catalog ?? AnalysisCatalog.BuiltIn, study);
 
     /// <summary>The job as the file says it. Its analysis has not checked it yet.</summary>
     /// <exception cref="FaultException">The keys have faults. The exception holds all of them.</exception>
@@ -117,7 +98,9 @@ public sealed class JobFile
         var needsTable = job.Dictionary.IsEmpty || takesAll && job.Dictionary.Any(entry => entry.IsPattern);
         if (!needsTable)
             return Check(job);
-        return Trains ? NameInFaults(() => AnalysisRun.Open(job.Compile(), TrainKind.Outline)) : null;
+        return Trains && job.Settings.Variables.IsEmpty
+            ? NameInFaults(() => AnalysisRun.Open(job.Compile(), TrainKind.Outline))
+            : null;
     }
 
     /// <summary>Builds the analysis of this file's job, after the caller has completed the job.</summary>

@@ -14,7 +14,8 @@ namespace FedActors.Client.JobFiles;
 
 /// <summary>Turns the HOCON of a job into its terms and settings, and collects all faults. Use it once.</summary>
 /// <param name="faults">Receives the faults.</param>
-internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Fault> faults)
+/// <param name="study">Gives the job its variables and populations; null for none.</param>
+internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Fault> faults, StudyPlan? study)
 {
     private const string AnalysisKey = "analysis";
 
@@ -41,11 +42,13 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var config = DependentDefaults.AddTo(text, analysis);
         var job = HoconReader.Of(config, "job", text.Path, faults);
         var terms = ReadTerms(job);
+        _records.ByHand[typeof(ImmutableArray<Definition>)] = (section, _) => DefinitionSection.ReadVariables(section);
+        _records.ByHand[typeof(Definition)] = ReadPopulation;
         var settings = _records.Read<JobSettings>(job);
         settings = settings with
         {
             Dictionary = ReadDictionary(job),
-            Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy")),
+            Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Cohort),
         };
         var own = Own.Read(analysis, job);
 
@@ -62,7 +65,36 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             CheckIdle(job, idle);
         if (faults.Count > known)
             return null;
-        return new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own));
+        return AddVariables(new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own)));
+    }
+
+    private JobContext AddVariables(JobContext job)
+    {
+        try
+        {
+            var variables = UsedVariables.List(job, [.. study?.Variables ?? [], .. Own.Finished?.Variables ?? []]);
+            return job with { Settings = job.Settings with { Variables = variables } };
+        }
+        // The job's analysis reports this fault.
+        catch (FaultException)
+        {
+            return job;
+        }
+    }
+
+    private Definition? ReadPopulation(HoconReader job, string key)
+    {
+        var known = DefinitionSection.ReadPopulations(job).AddRange(study?.Populations ?? []);
+        if (!job.Has(key))
+            return null;
+        var name = job.Text(key);
+        var population = known.FirstOrDefault(one => one.HasName(name));
+        var fix = study is null
+            ? "Define it in the job's section populations, or give the job its study with --study."
+            : $"The populations are: {string.Join(", ", known.Select(one => one.Name).DefaultIfEmpty("none"))}.";
+        if (population is null && !job.IsFaulty(key))
+            job.Report(InputFaults.UnknownName, $"There is no population '{PeerText.Safe(name)}'.", key, fix);
+        return population;
     }
 
     private static void CheckName(HoconReader job, JobTerms terms)
@@ -72,8 +104,10 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 "name", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
     }
 
-    private static PrivacyPlan CompletePrivacy(PrivacyPlan privacy, HoconReader section)
+    private static PrivacyPlan CompletePrivacy(PrivacyPlan privacy, HoconReader section, CohortRules cohort)
     {
+        if (privacy.IsDistributed && !section.Has("minimum-survivors"))
+            privacy = privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, cohort.Minimum) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
         CheckProfiles(section.Section("profiles"));
@@ -195,7 +229,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         if (text.WithoutOverrides is not { } written)
             return null;
-        var reader = new JobReader(written, catalog, []);
+        var reader = new JobReader(written, catalog, [], study);
         reader.Read();
         return reader;
     }

@@ -14,8 +14,8 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
 
     /// <summary>Puts a job into a study. The job reads the study's dataset, unless it names another.</summary>
     /// <exception cref="FaultException">No hub would accept the job, or a file cannot be read.</exception>
-    /// <param name="signed">The study's hash; default before it is signed.</param>
-    public static JobSubmission Prepare(JobFile file, StudyPlan study, Digest signed = default)
+    /// <param name="signed">The hash of each signed version of the study.</param>
+    public static JobSubmission Prepare(JobFile file, StudyPlan study, params IEnumerable<Digest> signed)
     {
         var faults = file.Faults.ToList();
         var program = file.ReadTrainer(faults);

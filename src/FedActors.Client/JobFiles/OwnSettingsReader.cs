@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Effects;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Validation;
@@ -28,6 +29,7 @@ internal sealed class OwnSettingsReader
         records.ByHand[typeof(ModelSettings)] = (job, key) => ReadModel(job.Section(key));
         records.ByHand[typeof(FinishedModelSettings)] = (job, key) => ReadFinishedModel(job.Section(key));
         records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
+        records.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
     }
 
     /// <summary>SHA-256 of the weights that the job names; null if it names none.</summary>
@@ -48,6 +50,9 @@ internal sealed class OwnSettingsReader
             return Finished.AddTo(validation, job.Section("model"));
         return settings;
     }
+
+    private static ImmutableArray<NamedContrast> ReadContrasts(HoconReader section) =>
+        [.. section.KeysAsWritten.Select(name => new NamedContrast(name, section.Text(name)))];
 
     private static ImmutableArray<Metric> ReadMetrics(HoconReader section) =>
         [.. section.KeysAsWritten.Select(name => ReadMetric(section.Section(name), name))];

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Akka.Configuration;
 using FedActors.Analyses;
 using FedActors.Client.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -22,7 +24,18 @@ public static class StudyFile
     /// <exception cref="FaultException">A file has faults. The exception holds all faults of that file.</exception>
     public static StudyPlan Read(string path, AnalysisCatalog? catalog = null)
     {
-        var config = Parse(path);
+        var plan = ReadWithoutJobs(path);
+        return plan with { Jobs = [.. ListJobFiles(path)!.Select(ReadJob)] };
+
+        CompiledJob ReadJob(string file) => JobSubmission.Prepare(JobFile.Open(file, [], catalog, plan), plan).Job;
+    }
+
+    /// <inheritdoc cref="Read" path="/exception"/>
+    public static StudyPlan ReadWithoutJobs(string path) => ReadWithoutJobs(Parse(path), path);
+
+    /// <param name="path">The name that faults show.</param>
+    internal static StudyPlan ReadWithoutJobs(Config config, string path)
+    {
         var faults = new List<Fault>();
         HoconReader.ReportStrayKeys(config, Key, path, faults);
         var study = HoconReader.Of(config, Key, path, faults);
@@ -33,14 +46,36 @@ public static class StudyFile
             [.. ReadList(study, "people").Order(StringComparer.Ordinal)],
             ReadHospitals(study),
             study.Filled("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
-            ReadList(study, "columns"), Jobs: [], ReadBudget(study));
-        var files = ListJobFiles(study);
+            ReadList(study, "columns"), Jobs: [], ReadBudget(study))
+        {
+            Title = study.Text("title", ""),
+            Legal = ReadLegal(study.Section("legal")),
+            Variables = DefinitionSection.ReadVariables(study),
+            Populations = DefinitionSection.ReadPopulations(study),
+            Explore = study.Has("explore") ? ReadExploration(study.Section("explore")) : new([], Jobs: 0),
+        };
+        ListJobFiles(study);
         study.Done();
-        if (faults.Count > 0)
-            throw new FaultException(faults);
-        return plan with { Jobs = [.. files.Select(ReadJob)] };
+        return faults.Count == 0 ? plan : throw new FaultException(faults);
+    }
 
-        CompiledJob ReadJob(string file) => JobSubmission.Prepare(JobFile.Open(file, [], catalog), plan).Job;
+    /// <summary>Makes the checks that each hospital will make. The hub cannot, because it reads no job.</summary>
+    /// <returns>The planned jobs.</returns>
+    /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
+    public static ImmutableArray<StudyJob> Check(StudyPlan plan, AnalysisCatalog catalog)
+    {
+        if (plan.Explore.Analyses.FirstOrDefault(name => catalog.Find(name) is null) is { } unknown)
+            throw new FaultException(new Fault(JobFaults.UnknownAnalysis, $"There is no analysis '{unknown}'.",
+                "study.explore.analyses",
+                $"Write some of: {string.Join(", ", catalog.Kinds.Select(kind => kind.Name))}."));
+        var unsigned = new SignedStudy(Federation: default, plan, plan.People[0], Signature: default);
+        var planned = new StudyReader(catalog.Create).ReadPlanned(unsigned).Known;
+        foreach (var job in planned)
+        {
+            if (job.Run.FindFaults(plan.Hospitals, $"job {job.Job.ShortName}") is [_, ..] faults)
+                throw new FaultException(faults);
+        }
+        return planned;
     }
 
     /// <summary>The paths of a study's planned jobs; null if the file is no study file.</summary>
@@ -52,6 +87,10 @@ public static class StudyFile
         var config = Parse(path);
         return config.HasPath(Key) ? ListJobFiles(HoconReader.Of(config, Key, path, [])) : null;
     }
+
+    /// <summary>The content of the section <c>study</c>, as <see cref="HoconWriter"/> takes it.</summary>
+    /// <inheritdoc cref="ListJobFiles(string)" path="/exception"/>
+    public static JsonObject ListKeys(string path) => HoconReader.Of(Parse(path), Key, path, []).ToTree();
 
     private static Config Parse(string path)
     {
@@ -82,6 +121,22 @@ public static class StudyFile
             study.Report(
                 InputFaults.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
         return day;
+    }
+
+    private static LegalFacts ReadLegal(HoconReader legal)
+    {
+        var facts = new LegalFacts(
+            legal.Text("controller", ""), legal.Text("basis", ""), legal.Text("permit", ""), legal.Text("contact", ""));
+        legal.Done();
+        return facts;
+    }
+
+    private static Exploration ReadExploration(HoconReader explore)
+    {
+        var exploration = new Exploration(
+            [.. explore.Texts("analyses").Distinct()], (int)explore.Integer("jobs", 0, StudyRules.MostJobs));
+        explore.Done();
+        return exploration;
     }
 
     private static PrivacyBudget? ReadBudget(HoconReader study)

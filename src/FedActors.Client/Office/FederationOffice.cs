@@ -34,11 +34,19 @@ public sealed class FederationOffice(CertificateAuthority authority)
 
     /// <summary>Writes one invitation for each name into a folder, and returns their paths.</summary>
     /// <exception cref="FaultException">A name is not valid, or a file cannot be written.</exception>
-    public List<string> Invite(IEnumerable<string> names, Role role, string folder, int days)
+    /// <param name="identity">For the data officers' pages. A full name needs a single invitation.</param>
+    public List<string> Invite(
+        IReadOnlyList<string> names, Role role, string folder, int days, RealIdentity? identity = null)
     {
+        const int Longest = 200;
+        if (identity is { FullName.Length: > Longest } or { Institution.Length: > Longest }
+            || identity is { FullName.Length: > 0 } && names.Count > 1)
+            throw new FaultException(new Fault(InputFaults.Usage, "The full name or the institution does not fit.",
+                "command line", $"Invite one person for each full name, and write at most {Longest} characters."));
         var files = new List<string>();
+        var lifetime = TimeSpan.FromDays(days);
         foreach (var name in names.Distinct())
-            OutputFile.Write(folder, () => files.Add(authority.Invite(name, role, folder, TimeSpan.FromDays(days))));
+            OutputFile.Write(folder, () => files.Add(authority.Invite(name, role, folder, lifetime, identity)));
         return files;
     }
 

@@ -16,10 +16,20 @@ public static class FinalTest
             return null;
         var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
         var figures = string.Join(", ", known.Select(metric => Describe(metrics, metric)));
+        var hasNoise = result.Privacy.Epsilon is not null;
+        if (hasNoise && DescribeInterval(metrics) is { } interval)
+            figures += $" (with noise, 95 % interval {interval})";
+        var count = hasNoise ? $"about {patients}" : $"{patients}";
         if (result.Analysis != TrainKind.Key)
-            return $"{figures} on {patients} patients";
-        return $"{figures} of the final model on {patients} {(isHeldOut ? "held-out" : "training")} patients";
+            return $"{figures} on {count} patients";
+        return $"{figures} of the final model on {count} {(isHeldOut ? "held-out" : "training")} patients";
     }
+
+    // A test with noise has one metric with an interval.
+    private static string? DescribeInterval(TestedMetrics metrics) =>
+        (metrics.AurocInterval ?? metrics.AccuracyInterval ?? metrics.RmseInterval) is var (low, high)
+            ? $"{NumberText.Of(low, 3)} to {NumberText.Of(high, 3)}"
+            : null;
 
     private static string Describe(Metrics metrics, Metric metric)
     {

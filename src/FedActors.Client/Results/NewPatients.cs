@@ -9,6 +9,7 @@ using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Results;
 
@@ -22,10 +23,12 @@ public sealed class NewPatients
     private readonly HashSet<string> _needed;
     private readonly CancellationToken _cancel;
 
-    /// <param name="query">Instead of files.</param>
+    /// <param name="source">As <see cref="TableFiles.ChooseSource"/> gives it for these files.</param>
+    /// <param name="files">Empty for a query or a data frame.</param>
     /// <param name="readsTarget">Whether the caller compares the predictions with the true outcomes.</param>
     /// <exception cref="FaultException">The table cannot be read, or does not fit the model.</exception>
-    public NewPatients(TrainedModel model, string[] files, string? query, bool readsTarget, CancellationToken cancel)
+    public NewPatients(
+        TrainedModel model, PatientSource source, string[] files, bool readsTarget, CancellationToken cancel)
     {
         _model = model;
         _files = files;
@@ -35,14 +38,20 @@ public sealed class NewPatients
         if (readsTarget)
             _needed.UnionWith(model.Preparation.Target.Columns);
 
-        var table = Read(TableFiles.ChooseSource(files, query));
+        var sources = model.Variables.ListSources(_needed);
+        _needed.UnionWith(sources.Entries.Select(column => column.Name));
+
+        var table = Read(source);
         // A column with F alone looks like false, and one with 1 alone like a number.
         var categories = inputs.Where(input => input.Kind == ColumnKind.Category)
-            .Select(input => table.Find(input.Column));
-        var misread = categories.OfType<Column>().Where(column => !column.IsText)
+            .Select(input => input.Column)
+            .Concat(sources.Entries.Where(column => column.Type == ColumnType.Category).Select(column => column.Name));
+        var misread = categories.Select(table.Find).OfType<Column>().Where(column => !column.IsText)
             .Select(column => column.Name).ToList();
         if (misread.Count > 0 && AreRead("read_csv"))
             table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
+        if (!sources.Entries.IsEmpty)
+            table = AddVariables(table, new DictionaryCheck(table, source).Apply(sources));
         Table = model.Known(table);
         Numbers = model.Predict(Table);
         Notes = [.. model.Notes, .. table.Notes, .. ListAdvice(table), .. ListDoubts()];
@@ -76,6 +85,14 @@ public sealed class NewPatients
         var table = ReadAsWritten();
         using var file = OutputFile.Create(path);
         WriteCsv(file, table);
+    }
+
+    // A column of the person may have a variable's name, and another meaning.
+    private Table AddVariables(Table table, Table declared)
+    {
+        var variables = _model.Variables.Compute(_needed, declared);
+        var shadowed = variables.Select(variable => table.Find(variable.Name)).OfType<Column>();
+        return table with { Columns = [.. table.Columns.Except(shadowed), .. variables] };
     }
 
     private void WriteCsv(TextWriter writer, Table table)

@@ -3,6 +3,8 @@ using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Results;
 
@@ -13,6 +15,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
 {
     /// <summary>Fetches a job's result from the hub, decrypts and checks it, and writes its files into a folder.
     /// </summary>
+    /// <returns>If a hospital has replaced its data since, the result has a warning that no file of it has.</returns>
     /// <exception cref="FaultException">The job has no result, or as for <see cref="Write"/>.</exception>
     public static async Task<JobResult> ExportAsync(
         HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancel)
@@ -27,8 +30,32 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             weights = opened.OpenWeights(await OperatorClient.FetchModelAsync(hub, job, download, cancel));
         }
         new ResultExport(opened.Outcome.Result!, weights, opened.Evidence).Write(folder, progress);
-        return result;
+        var question = new OperatorRequest.ShowStudy(opened.Evidence.Claim.Study.Plan.Name);
+        var study = await OperatorClient.AskAsync<StudyDetails>(hub, question, cancel);
+        var outdated = FindOutdated(opened.Evidence, study);
+        new ResultFolder(folder).MarkOutdated(outdated);
+        if (ListUnheard(opened.Evidence, study) is [_, ..] unheard)
+            progress.Note($"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unheard)} cannot be asked now, and "
+                + "may have replaced the data of this result.");
+        return outdated is null ? result : result.Warn(StudyFaults.ResultOutdated, outdated);
     }
+
+    /// <summary>Says who has replaced the data of a result; null if nobody has.</summary>
+    public static string? FindOutdated(ResultEvidence evidence, StudyStatus study)
+    {
+        var job = evidence.Claim.Job.Job.Terms.FullName;
+        if (study.ListRenewals(job) is not [_, ..] renewals)
+            return null;
+        return $"This result of {job} is outdated: {string.Join(", ", renewals)} replaced its data. Do not mix it with "
+            + "newer results. 'job run' repeats a planned job without noise by itself. Give any other job a new name.";
+    }
+
+    // An ended study gets no new data.
+    private static List<string> ListUnheard(ResultEvidence evidence, StudyDetails study) =>
+    [
+        .. study.Hospitals.Where(one => (one.Away || one.Use is null) && !study.Signed.Plan.IsRetracted)
+            .Select(one => one.Hospital).Intersect(evidence.Answers.Select(answer => $"{answer.Hospital}")),
+    ];
 
     /// <summary>Writes the files, and says how to verify them.</summary>
     /// <exception cref="FaultException">A file cannot be written. FA-8210, after all files are written: a hospital
@@ -36,7 +63,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     public void Write(string folder, ProgressLog progress)
     {
         var files = new ResultFolder(folder);
-        files.WriteExport(JobResult.Parse(Result), Weights);
+        files.WriteExport(JobResult.Parse(Result), Weights, Evidence);
 
         // Nobody signs the reason for a missing signature, so only the terminal shows it.
         var unsigned = Evidence.Answers.Where(answer => answer.Verdict == ResultVerdict.Unsigned).ToList();
@@ -47,7 +74,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
 
         foreach (var answer in unsigned)
             progress.Note(PeerText.Safe($"{answer.Hospital} has not signed the result. {answer.Detail}"));
-        progress.Note($"Anybody can check the result of {Evidence.Claim.Job.Job.Terms.FullName} offline: "
+        progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Job.Terms.FullName} offline: "
             + $"fedactors result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
     }
 }

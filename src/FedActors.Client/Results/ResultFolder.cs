@@ -16,6 +16,7 @@ using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Sections;
+using FedActors.Reports.Studies;
 
 namespace FedActors.Client.Results;
 
@@ -25,6 +26,11 @@ namespace FedActors.Client.Results;
 /// </summary>
 public sealed class ResultFolder(string path)
 {
+    /// <summary>The reports of a whole study.</summary>
+    public const string StudyPage = "study.html", StudyDocument = "study.docx";
+
+    private const string OutdatedMark = "OUTDATED.txt";
+
     /// <summary>The names of a model's files.</summary>
     public static readonly ImmutableArray<string> ModelFiles = ["model.json", "model.safetensors", "model.onnx"];
 
@@ -72,19 +78,51 @@ public sealed class ResultFolder(string path)
     /// hospitals' signatures cover every word.</summary>
     /// <param name="weights">Null for a job without a model.</param>
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
-    public void WriteExport(JobResult result, GlobalModel? weights)
+    /// <param name="evidence">Names the data; null to leave that out.</param>
+    public void WriteExport(JobResult result, GlobalModel? weights, ResultEvidence? evidence = null)
     {
+        var story = evidence is null ? DataStory.None : DataStory.None with { Attribution = evidence.DescribeData() };
         if (result.Analysis == TrainKind.Key)
             WriteResult(result);
-        else if (result.Analysis == DescribeKind.Key)
-            WritePatients(new DescribedPatients(result, DataStory.None, IsSimulation: false));
+        else if (result.Description is not null)
+            WritePatients(new DescribedPatients(result, story, IsSimulation: false));
         else
-            WritePaper(new PaperView(result, DataStory.None));
+            WritePaper(new PaperView(result, story));
         if (weights is null)
             return;
         var model = TrainedModel.Read(result, weights);
         WriteModel(model);
-        WriteReport(new ModelView(result, model.Model, DataStory.None));
+        WriteReport(new ModelView(result, model.Model, story));
+    }
+
+    /// <summary>Writes or deletes the file that marks an outdated result.</summary>
+    /// <param name="warning">Null if the result is not outdated.</param>
+    public void MarkOutdated(string? warning)
+    {
+        if (warning is null)
+            TryDelete(Locate(OutdatedMark));
+        else
+            Write(OutdatedMark, Encoding.UTF8.GetBytes($"{warning}\n"));
+    }
+
+    /// <summary>The warning of <see cref="MarkOutdated"/>; null if the folder has none.</summary>
+    public string? ReadOutdated() => File.Exists(Locate(OutdatedMark)) ? Read(OutdatedMark, text => text.Trim()) : null;
+
+    /// <summary>Writes <c>study.html</c> and <c>study.docx</c> beside the folders of a study's jobs.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public void WriteStudy(StudyPaper paper)
+    {
+        Write(StudyPage, Encoding.UTF8.GetBytes(Pages.Render(paper)));
+        var word = new WordFile(paper.Title);
+        word.Add(new Passage("Methods", paper.ListMethods()));
+        foreach (var (place, chapter) in paper.Chapters.Index())
+        {
+            var warnings = chapter.Warnings.Select(warning => $"Warning: {warning}");
+            word.Add(new Passage($"{place + 1}. {chapter.Job}", [$"{chapter.Lead} {chapter.Patients}", .. warnings]));
+            foreach (var table in chapter.Tables)
+                word.Add(table);
+        }
+        word.Write(Locate(StudyDocument));
     }
 
     /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
@@ -204,7 +242,7 @@ public sealed class ResultFolder(string path)
         }
     }
 
-    private static string NameFile(Figure figure) => $"{figure.Name}.svg";
+    internal static string NameFile(Figure figure) => $"{figure.Name}.svg";
 
     private static string FormatRounds(IEnumerable<RoundLine> rounds) =>
         string.Concat(rounds.Select(line => JsonSerializer.Serialize(line, MetricsJson.Compact) + "\n"));

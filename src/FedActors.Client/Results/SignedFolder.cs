@@ -56,7 +56,7 @@ public sealed class SignedFolder(string path)
         var scratch = Directory.CreateTempSubdirectory("fedactors-verify-");
         try
         {
-            new ResultFolder(scratch.FullName).WriteExport(result, weights);
+            new ResultFolder(scratch.FullName).WriteExport(result, weights, signatures.Evidence);
             var expected = ListFiles(scratch.FullName);
             var present = ListFiles(path).Remove(SignatureFile.Name);
             var matching = expected.RemoveAll(name => !present.Contains(name));

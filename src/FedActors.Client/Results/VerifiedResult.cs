@@ -68,6 +68,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         Files.Result.Job,
         AskedBy = Evidence.Claim.Job.Author,
         Computed = Name(Signed),
+        Snapshots = Signed.Select(one => new { Hospital = $"{one.Hospital}", one.Snapshot.Number, one.Snapshot.Taken }),
         Missing,
         ResultSha256 = $"{Evidence.Claim.Result}",
         Files = new { Files.Matching, Files.Absent, NotCovered = Files.Others },
@@ -83,12 +84,14 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         yield return "The result is verified. Hospitals that computed it: "
             + $"{Signed.Length} of {Study.Plan.Hospitals.Length}.";
         yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
-        yield return $"Study       {Study.Plan.Name}, proposed by {Study.Author}";
+        yield return $"Study       {Study.Plan.Name}, version {Study.Plan.Version}, proposed by {Study.Author}";
         yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
         yield return $"Purpose     {Study.Plan.Purpose}";
         yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";
         foreach (var group in Signed.GroupBy(answer => answer.Verdict).OrderBy(group => group.Key))
             yield return $"Signed      {string.Join(", ", Name(group))}: {ResultAnswer.Describe(group.Key)}";
+        foreach (var group in Signed.GroupBy(answer => answer.Snapshot))
+            yield return $"Data        {string.Join(", ", Name(group))}: {group.Key}";
         if (!Missing.IsEmpty)
             yield return $"Not signed  {string.Join(", ", Missing)}";
         yield return $"Unchanged   {string.Join(", ", Files.Matching)}";
@@ -107,6 +110,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         foreach (var warning in Files.Result.Warnings.Where(warning => warning.Code == JobFaults.JobNotDone.Code()))
             yield return warning.Text;
         yield return "The signers have checked each of the hub's sums. Nobody can check a hospital's own data.";
+        yield return "A hospital may have replaced its data since. 'fedactors study show' names the present snapshots.";
         if (!Missing.IsEmpty)
             yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
         yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";

@@ -21,18 +21,46 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
+    // A brief log shows a round only after this time.
+    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
+
     // A hub may restart while a job runs.
     private static readonly TimeSpan LongestOutage = TimeSpan.FromMinutes(5);
 
     private readonly MemberIdentity _person = hub.RequirePerson();
 
     /// <summary>Reads a study file and its jobs, and signs them.</summary>
-    public OperatorRequest.ProposeStudy SignStudy(string file)
+    public OperatorRequest.ProposeStudy SignStudy(string file) => Sign(StudyFile.Read(file));
+
+    /// <summary>Signs a study file as the next version of its study. If the newest version has this content and this
+    /// reason already, the request repeats that version.</summary>
+    /// <exception cref="FaultException">FA-8130: the file changes nothing.</exception>
+    public Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
+        string file, string reason, CancellationToken cancel) =>
+        SignAmendmentAsync(StudyFile.Read(file), file, reason, cancel);
+
+    internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
+        StudyPlan plan, string file, string reason, CancellationToken cancel)
     {
-        var plan = StudyFile.Read(file);
-        var study = SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey);
-        CheckPlanned(study);
-        return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
+        var newest = (await FetchStudyAsync(plan.Name, cancel)).Signed;
+        var unchanged = newest with { Plan = plan with { Version = newest.Plan.Version, Reason = newest.Plan.Reason } };
+        if (unchanged.Hash != newest.Hash)
+            return Sign(plan with { Version = newest.Plan.Version + 1, Reason = reason });
+        if (newest.Plan.Reason == reason && newest.Author == _person.Name)
+            return Sign(unchanged.Plan);
+        throw new FaultException(new Fault(StudyFaults.AmendmentImpossible,
+            $"The study is the same as its version {newest.Plan.Version}.", file, "Change it first."));
+    }
+
+    /// <summary>Signs the version that ends a study.</summary>
+    public async Task<OperatorRequest.ProposeStudy> SignRetractionAsync(string name, CancellationToken cancel)
+    {
+        var newest = (await FetchStudyAsync(name, cancel)).Signed.Plan;
+        if (newest.IsRetracted)
+            throw new FaultException(
+                new Fault(StudyFaults.StudyEnded, newest.DescribeEnd(), name, "Nothing is left to do."));
+        return Send(
+            newest with { Version = newest.Version + 1, Reason = "The study is retracted.", IsRetracted = true });
     }
 
     /// <summary>
@@ -43,31 +71,57 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         string study, string path, CancellationToken cancel)
     {
         var shown = await FetchStudyAsync(study, cancel);
-        var file = await OpenJobAsync(path, study, cancel);
+        return await SubmitAsync(shown, await PrepareAsync(JobSource.Read(path), shown, cancel), path, cancel);
+    }
+
+    /// <summary>Compiles a job for a study.</summary>
+    internal async Task<JobSubmission> PrepareAsync(JobSource source, StudyDetails study, CancellationToken cancel)
+    {
+        var file = await OpenJobAsync(source, study.Signed.Plan, cancel);
         if (file.QueryNotice is { } notice)
             progress.Note(notice);
-        var submission = JobSubmission.Prepare(file, shown.Signed.Plan, shown.Signed.Hash);
+        var submission = JobSubmission.Prepare(file, study.Signed.Plan, study.Versions.Select(version => version.Hash));
         if (submission.ShowsModel)
             progress.Note("The job brings a model from this machine. The hub can read it.");
-        var job = Sign(submission.Job, shown, path);
-        var request = new OperatorRequest.SubmitJob(
-            JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null);
-        var (accepted, message) = await OperatorClient.AnswerAsync<JobAccepted>(hub, request, cancel);
-        if (submission.Start is not { } start || !accepted.AwaitsWeights)
-            return (accepted, message);
-        var upload = progress.FollowTransfer("Uploading the start weights");
-        await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, upload, cancel);
-        return (accepted with { AwaitsWeights = false }, message);
+        return submission;
+    }
+
+    /// <summary>Submits a job as the study has planned it. It can bring no weights.</summary>
+    public async Task<JobAccepted> SubmitPlannedAsync(StudyDetails study, CompiledJob job, CancellationToken cancel)
+    {
+        var known = study.Jobs.FirstOrDefault(one => one.Name == job.Terms.FullName);
+        if (job.Terms.Weights is null)
+            return (await SubmitAsync(study, new JobSubmission(job, Start: null), job.Terms.Name, cancel)).Document;
+        return known is not null
+            ? new JobAccepted(known.Name, Accepted: true, New: false, Notice: null)
+            : throw new FaultException(
+                new Fault(JobFaults.NoModelToStartFrom, "The job brings weights from a file.", "",
+                "Submit it once with 'fedactors job submit JOB.conf'. Then run this command again."));
     }
 
     /// <summary>Shows the progress of a submitted job until it is done.</summary>
     /// <exception cref="FaultException">The fault with which the job has failed or was aborted.</exception>
-    public async Task AwaitAsync(JobAccepted submitted, CancellationToken cancel)
+    public Task AwaitAsync(JobAccepted submitted, CancellationToken cancel)
     {
-        progress.Say(submitted.New
+        progress.Detail(submitted.New
             ? $"Job {submitted.Job} is submitted."
             : $"Job {submitted.Job} was submitted earlier. A job runs only once. To ask again, give it another name.");
-        RequireDone(await FollowAsync(submitted.Job, cancel));
+        return AwaitEndAsync(submitted.Job, cancel);
+    }
+
+    /// <inheritdoc cref="AwaitAsync"/>
+    public async Task AwaitEndAsync(string job, CancellationToken cancel) =>
+        RequireDone(await FollowAsync(job, cancel));
+
+    /// <summary>The newest version of a study, with each hospital's answer.</summary>
+    /// <remarks>Its hash is computed on this machine. So the hub cannot get a job signed for another study.</remarks>
+    public async Task<StudyDetails> FetchStudyAsync(string name, CancellationToken cancel)
+    {
+        var shown = await OperatorClient.AskAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancel);
+        if (shown.Signed.Plan.Name == name)
+            return shown;
+        throw new FaultException(new Fault(
+            JobFaults.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
     }
 
     /// <summary>Passes the fault of a job on, with its remedy and its exit code.</summary>
@@ -81,15 +135,34 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             $"Job '{end.Name}' has {end.Stage}: {end.Reason}", "", "'fedactors job show' says more."));
     }
 
-    // The hub cannot read a job. So this program finds its faults before any officer sees it.
-    private static void CheckPlanned(SignedStudy study)
+    internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
     {
-        var planned = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadPlanned(study);
-        foreach (var job in planned.Known)
-        {
-            if (job.Run.FindFaults(study.Plan.Hospitals, $"job {job.Job.ShortName}") is [_, ..] faults)
-                throw new FaultException(faults);
-        }
+        StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        return Send(plan);
+    }
+
+    private OperatorRequest.ProposeStudy Send(StudyPlan plan)
+    {
+        var study = SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey);
+        return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
+    }
+
+    internal async Task<(JobAccepted Document, string Text)> SubmitAsync(
+        StudyDetails study, JobSubmission submission, string path, CancellationToken cancel)
+    {
+        var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
+        var request = new OperatorRequest.SubmitJob(
+            JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null);
+        var (accepted, message) = await OperatorClient.AnswerAsync<JobAccepted>(hub, request, cancel);
+        var reviewers = study.Hospitals.Where(one => one.Use?.Reviews == true).Select(one => one.Hospital).ToList();
+        if (reviewers.Count > 0 && !study.Jobs.Any(known => known.Name == accepted.Job && known.IsOver))
+            progress.Note($"The result of {accepted.Job} will wait until the data officer of "
+                + $"{string.Join(", ", reviewers)} has seen it.");
+        if (submission.Start is not { } start || !accepted.AwaitsWeights)
+            return (accepted, message);
+        var upload = progress.FollowTransfer("Uploading the start weights");
+        await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, upload, cancel);
+        return (accepted with { AwaitsWeights = false }, message);
     }
 
     private SignedJob Sign(CompiledJob job, StudyDetails study, string path)
@@ -98,28 +171,35 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (run.FindFaults([.. study.Signed.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
             throw new FaultException(faults);
 
-        // A job that is submitted again must stay the same. Each hospital checks this term against its own policy.
+        // A job that is submitted again must stay the same. Each hospital checks these terms against its own records.
         var earlier = study.Jobs.FirstOrDefault(known => known.Name == job.Terms.FullName);
         var needsAll = !run.Job.HasNoise && (earlier?.NeedsAll ?? study.NeedsAll);
-        return new SignedJob(study.Signed.Hash, job, run.Outline, needsAll, _person.Name).SignedBy(_person.SiteKey);
+        var version = earlier is null ? study.Signed.Hash : study.FindVersion(earlier)?.Hash ?? study.Signed.Hash;
+        var snapshots = study.Hospitals.Select(one => one.Use?.Snapshot).OfType<SignedSnapshot>();
+        var signed = new SignedJob(version, job, run.Outline, needsAll, _person.Name)
+        {
+            Snapshots = [.. snapshots.Where(snapshot => snapshot.Name.Number > 1)],
+        };
+        return signed.SignedBy(_person.SiteKey);
     }
 
     // If model.from names a job of the study instead of a folder, the checks need that job's result.
-    private async Task<JobFile> OpenJobAsync(string path, string study, CancellationToken cancel)
+    private async Task<JobFile> OpenJobAsync(JobSource source, StudyPlan study, CancellationToken cancel)
     {
-        if (JobFile.FindTestedJob(path) is not { } earlier)
-            return JobFile.Open(path, []);
+        if (source.FindTestedJob() is not { } earlier)
+            return source.Open(study);
         var folder = Directory.CreateTempSubdirectory("fedactors-model-").FullName;
         try
         {
-            await ResultExport.ExportAsync(hub, $"{study}.{earlier}", folder, progress with { Say = _ => { } }, cancel);
-            return JobFile.Open(path, [new("job.model.from", JsonSerializer.Serialize(folder))]);
+            await ResultExport.ExportAsync(
+                hub, $"{study.Name}.{earlier}", folder, progress with { Say = _ => { } }, cancel);
+            return source.Set("model.from", JsonSerializer.Serialize(folder)).Open(study);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 $"'{earlier}' is neither a folder beside the job file nor a job of the study.",
-                $"{path}: job.model.from", "Name a job that is done, or the folder of a result."));
+                $"{source.Path}: job.model.from", "Name a job that is done, or the folder of a result."));
         }
         finally
         {
@@ -131,6 +211,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     private async Task<JobStatus> FollowAsync(string job, CancellationToken cancel)
     {
         var shown = new HashSet<string>();
+        var saidAt = progress.Clock.GetTimestamp();
         long? awaySince = null;
         while (true)
         {
@@ -141,8 +222,13 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                     awaySince = null;
                     if (reply.Document is JobStatus end)
                         return end;
-                    if (reply.Document is not OpenRound && shown.Add(reply.Text))
-                        progress.Say(reply.Text);
+                    if (reply.Document is OpenRound || !shown.Add(reply.Text))
+                        continue;
+                    var isRoutine = reply.Document is CommittedRound && progress.Clock.GetElapsedTime(saidAt) < Silence;
+                    if (isRoutine && progress.IsBrief)
+                        continue;
+                    progress.Say(reply.Text);
+                    saidAt = progress.Clock.GetTimestamp();
                 }
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)
@@ -155,15 +241,5 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             }
             await Task.Delay(Pause, progress.Clock, cancel);
         }
-    }
-
-    // The study's hash is computed on this machine. So the hub cannot get a job signed for another study.
-    private async Task<StudyDetails> FetchStudyAsync(string name, CancellationToken cancel)
-    {
-        var shown = await OperatorClient.AskAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancel);
-        if (shown.Signed.Plan.Name == name)
-            return shown;
-        throw new FaultException(new Fault(
-            JobFaults.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
     }
 }

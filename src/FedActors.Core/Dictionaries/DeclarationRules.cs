@@ -51,6 +51,10 @@ public static class DeclarationRules
             yield return new Fault(
                 InputFaults.NotAllowedTogether, "Only a category has values.", "values", "Remove the key.");
 
+        if (!column.Labels.IsEmpty && column.Labels.Distinct().Count() != column.Values.Length
+            || column.Labels.Length > column.Values.Length)
+            yield return new Fault(InputFaults.ValueOutOfRange, "Each value needs one label of its own.", "labels",
+                "Write values = [F, M], labels = [Female, Male].");
         var hasKeysOfNumber = column is not { Unit: "", Minimum: null, Maximum: null, Step: null };
         if (column.Type != ColumnType.Number && hasKeysOfNumber)
             yield return new Fault(InputFaults.NotAllowedTogether, "Only a number has a unit, a range or a step.", "type",

@@ -19,7 +19,7 @@ public abstract record LedgerEvent(DateTimeOffset At)
     public sealed record Granted(
         DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, PrivacyBudget Limit) : LedgerEvent(At);
 
-    /// <summary>The hospital may draw the noise for one round, once.</summary>
+    /// <summary>One release is spent. After all releases of a round, the hospital may draw its noise once.</summary>
     /// <param name="Grant">Sequence number of the <see cref="Granted"/> that this charge belongs to.</param>
     public sealed record Charged(DateTimeOffset At, long Grant, int Round, int Attempt) : LedgerEvent(At);
 

@@ -17,7 +17,19 @@ namespace FedActors.Core.Privacy;
 /// <param name="RenyiOrder">2 to 4096, or null for basic composition. An order gives a smaller total for many
 /// jobs.</param>
 /// <param name="Delta">Converts the sum of divergences to epsilon; in (0, 1). Basic composition ignores it.</param>
-public readonly record struct CompositionRule(int? RenyiOrder, double Delta);
+public readonly record struct CompositionRule(int? RenyiOrder, double Delta)
+{
+    /// <summary>Adds epsilons and deltas.</summary>
+    public static CompositionRule Basic => new(null, 0);
+
+    /// <summary>The order at which the most Gaussian sums fit this limit. For sums without sampling, this is the limit
+    /// of zero-concentrated composition.</summary>
+    public static CompositionRule For(PrivacyBudget limit)
+    {
+        var best = RdpAccountant.IntegerOrders.MaxBy(order => RdpAccountant.MeasureRoom(order, limit) / order);
+        return new CompositionRule((int)best, limit.Delta);
+    }
+}
 
 /// <summary>
 /// Adds up the privacy loss of jobs whose parameters may depend on the results of earlier jobs. An accountant cannot do

@@ -34,13 +34,15 @@ public sealed record LedgerGrant(
     public bool Counts => Charged > 0 || !IsClosed;
 }
 
-/// <summary>A request of a hospital to make one release.</summary>
+/// <summary>A request of a hospital to answer one round.</summary>
 /// <param name="Terms">The terms of the whole job. They are the same for each round.</param>
 public sealed record ChargeRequest(string Job, Digest PlanHash, int Round, int Attempt, PrivacyTerms Terms)
 {
-    /// <summary>The delta of a job that may run only once; null for another job. The grants of a job divide its delta
-    /// as they divide its epsilon. So grants with more delta than this would repeat a part of the job.</summary>
-    public double? JobDelta { get; init; }
+    /// <summary>The releases of the terms that the round costs, at least 1. Each gets a record of its own.</summary>
+    public int Releases { get; init; } = 1;
+
+    /// <summary>Whether the job may get only one grant. A second grant would repeat a part of the job.</summary>
+    public bool RunsOnce { get; init; }
 }
 
 /// <summary>A ledger's answer. It either accepts, and its records must be stored before the release, or refuses and
@@ -123,8 +125,9 @@ public sealed class PrivacyLedger
     /// <summary>The last record and the total spent.</summary>
     public LedgerHead Head { get; }
 
-    /// <summary>The largest privacy loss of all grants and reconciliations together.</summary>
-    public PrivacyBudget Spent => Head.Spent;
+    /// <summary>The privacy loss of all grants and reconciliations together, for people. The limit is enforced on the
+    /// amount in <see cref="Head"/>. With a Renyi order, the two can differ.</summary>
+    public PrivacyBudget Spent => Rule.RenyiOrder is null ? Head.Spent : Summarise();
 
     /// <summary>
     /// A witnessed head that does not match these records. Null if there is none or an operator has reconciled the
@@ -180,27 +183,19 @@ public sealed class PrivacyLedger
             return new LedgerDecision.Refused(new PrivacyRefusal.PlanChanged(request.Job));
         var isAhead = grant is not null && (request.Round, request.Attempt).CompareTo((grant.Round, grant.Attempt)) > 0;
         if (grant is { IsClosed: false } && (grant.Left > 0 ? request.Round >= grant.Round : isAhead))
-            return grant.Left > 0
-                ? Accept(new LedgerEvent.Charged(now, grant.Sequence, request.Round, request.Attempt))
+            return grant.Left >= request.Releases
+                ? Accept(ListCharges(grant.Sequence))
                 : new LedgerDecision.Refused(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
-        if (RepeatsJob(request))
+        if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.Counts))
             return new LedgerDecision.Refused(new PrivacyRefusal.JobRepeated(request.Job));
         if (_spent.Admit(request.Terms, limit) is null)
             return new LedgerDecision.Refused(
                 new PrivacyRefusal.BudgetExhausted(Scope, Spent, request.Terms.Cost, limit));
-        return Accept(
-            new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit),
-            new LedgerEvent.Charged(now, Head.Sequence + 1, request.Round, request.Attempt));
-    }
+        var granted = new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit);
+        return Accept([granted, .. ListCharges(Head.Sequence + 1)]);
 
-    private bool RepeatsJob(ChargeRequest request)
-    {
-        const double Rounding = 1 + 1e-9;
-        if (request.JobDelta is not { } most)
-            return false;
-        var granted = Grants.Where(grant => grant.Job == request.Job && grant.Counts)
-            .Sum(grant => grant.Terms.Cost.Delta);
-        return granted > 0 && granted + request.Terms.Cost.Delta > most * Rounding;
+        LedgerEvent[] ListCharges(long sequence) => [.. Enumerable.Repeat(
+            new LedgerEvent.Charged(now, sequence, request.Round, request.Attempt), request.Releases)];
     }
 
     /// <summary>Whether the job's last charge was for this attempt.</summary>
@@ -218,7 +213,7 @@ public sealed class PrivacyLedger
     /// <summary>
     /// Lets an operator charge the cost of lost records. The witnessed head shows how much the lost ledger had spent.
     /// This method charges the part of that amount after the last shared record, plus <paramref name="charge"/>. Each
-    /// lost record may have charged one round. So each open grant loses one round for each lost record.
+    /// lost record may have charged one release. So each open grant loses one release for each lost record.
     /// </summary>
     /// <param name="known">The newest head that the operator knows. The contradicting head counts too.</param>
     /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>
@@ -287,6 +282,20 @@ public sealed class PrivacyLedger
 
     // Rounds up, because the difference can be too small to see after rounding.
     private static double Beyond(double other, double own) => other <= own ? 0 : Math.BitIncrement(other - own);
+
+    // One job shows its own cost. Several show their best order, but never less than the largest of them. Lost jobs
+    // are known only at the enforced order.
+    private PrivacyBudget Summarise()
+    {
+        var jobs = Grants.Where(grant => grant.Counts).Select(grant => grant.Terms).ToList();
+        if (jobs.Count == 0 || !_reconciled.IsEmpty)
+            return Head.Spent;
+        if (jobs is [var only])
+            return only.Cost;
+        var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Whole));
+        var together = Math.Min(all.Spent(Rule.Delta).Epsilon, Head.Spent.Epsilon);
+        return new PrivacyBudget(Math.Max(together, jobs.Max(job => job.Cost.Epsilon)), Rule.Delta);
+    }
 
     private PrivacyLedger Closing(LedgerRecord record, ImmutableDictionary<long, LedgerGrant> grants)
     {

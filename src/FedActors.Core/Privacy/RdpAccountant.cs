@@ -10,6 +10,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy;
 
@@ -124,6 +125,11 @@ public sealed class RdpAccountant : IPrivacyAccountant
         var divergence = Rounded(_divergence[0]);
         return Math.Max(divergence, Converted(Orders[0], divergence, delta));
     }
+
+    /// <summary>The largest divergence at <paramref name="order"/> that stays within a limit. It can be below 0.
+    /// </summary>
+    internal static double MeasureRoom(double order, PrivacyBudget limit) =>
+        limit.Epsilon - Converted(order, divergence: 0, limit.Delta);
 
     private static double Converted(double order, double divergence, double delta)
     {

@@ -42,6 +42,19 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         init => Terms = [.. (value ?? []).Select(term => term.WithoutNaN())];
     }
 
+    /// <summary>Of the <see cref="Terms"/>, in their order; null if the result has none. NaN for a hidden term.
+    /// </summary>
+    public double[][]? Covariance { get; init; }
+
+    /// <summary>The means of the arms (<c>mean:ARM</c>), and how each differs from the first (<c>difference:ARM</c>,
+    /// <c>logRatio:ARM</c>). Then the effect in <c>all</c> patients and in subgroups (<c>sex: F</c>), and contrasts.
+    /// These have the scale of the terms. Null unless the job asks for any.</summary>
+    public ImmutableArray<Term>? Effects
+    {
+        get;
+        init => field = value is { } effects ? [.. effects.Select(effect => effect.WithoutNaN())] : null;
+    }
+
     /// <summary>What exp(estimate) of a term is called, such as "odds ratio"; null if it has no meaning.</summary>
     public string? Ratio { get; init; }
 
@@ -57,6 +70,10 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     /// <summary>Sentences that say how the figures were computed, for a paper's methods.</summary>
     public ImmutableArray<string> Methods { get; init; } = [];
+
+    /// <summary>The words for readers, by the names of columns, values (<c>sex=F</c>), terms and groups. Null if no
+    /// name has any.</summary>
+    public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
     public ImmutableArray<StepHospitals> Steps { get; init; } = [];
 
@@ -105,6 +122,21 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     /// <summary>The result with one more sentence about its methods.</summary>
     public JobResult Explain(string method) => this with { Methods = Methods.Add(method) };
+
+    /// <summary>The result with words for a name. An earlier label stays, and an empty one is ignored.</summary>
+    public JobResult AddLabel(string name, string label)
+    {
+        var known = (Labels ?? ImmutableSortedDictionary<string, string>.Empty).WithComparers(StringComparer.Ordinal);
+        return label.Length == 0 || label == name || known.ContainsKey(name)
+            ? this
+            : this with { Labels = known.Add(name, label) };
+    }
+
+    /// <summary>The words for a name, or else that name.</summary>
+    public string Label(string name) => Labels?.GetValueOrDefault(name) ?? name;
+
+    public JobResult AddEffects(params IEnumerable<Term> effects) =>
+        this with { Effects = [.. Effects ?? [], .. effects] };
 
     public JobResult Add(ResultTest test) => this with { Tests = (Tests ?? []).Add(test) };
 
@@ -168,6 +200,9 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? High,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] double? P)
     {
+        /// <summary>A coefficient without any number.</summary>
+        public static Term Hide(string name) => new(name, null, null, null, null, null);
+
         internal Term WithoutNaN() => new(Name, Keep(Estimate), Keep(StandardError), Keep(Low), Keep(High), Keep(P));
 
         private static double? Keep(double? number) => number is double.NaN ? null : number;

@@ -72,13 +72,13 @@ public sealed record ResultPrivacy(string Mode)
 
     public double? SamplingRate { get; init; }
 
-    /// <summary>The rounds that a hospital may release, including spare attempts.</summary>
+    /// <summary>The equal parts of the job's budget, including those for spare attempts.</summary>
     public long? Releases { get; init; }
 
     /// <summary>The number of hospitals whose noise the bound relies on.</summary>
     public int? Shares { get; init; }
 
-    /// <summary>The share of epsilon and delta that paid for the final evaluation.</summary>
+    /// <summary>The share of the budget that the job has offered for the final test.</summary>
     public double? EvaluationShare { get; init; }
 
     /// <summary>What people must read beside epsilon.</summary>

@@ -20,6 +20,10 @@ public sealed record RoundRecord(
     /// <summary>The sum of the hospitals' weights.</summary>
     public long TotalWeight { get; init; }
 
+    /// <summary>The parts of the job's privacy budget that each attempt of the round has cost; 0 without noise.
+    /// </summary>
+    public int BudgetParts { get; init; }
+
     /// <summary>Mean training loss of the model at the start of the round, over the patients of the survivors that sent
     /// a loss. NaN if none did; infinite if a loss was beyond 1e9.</summary>
     public double Loss { get; init; } = double.NaN;

@@ -22,7 +22,14 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
 
     public ImmutableArray<DeclaredColumn> Dictionary => Settings.Dictionary;
 
-    public string Where => Settings.Where;
+    /// <summary>The whole filter: the job's population, and its own <c>where</c>. Empty if it keeps every row.
+    /// </summary>
+    public string Where => (Settings.Population?.Is, Settings.Where) switch
+    {
+        (null, var own) => own,
+        (var population, "") => population,
+        var (population, own) => $"({population}) & ({own})",
+    };
 
     public int MinimumCount => Settings.MinimumCount;
 
@@ -63,7 +70,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     /// <summary>The job as it is signed and sent.</summary>
     public CompiledJob Compile() => CompiledJob.Seal(Terms, SettingsJson.Write(Settings)) with { Start = Start };
 
-    /// <summary>The same job with other noise. A step may choose its own clip and sampling rate, and nothing else.
+    /// <summary>The same job with other noise. An analysis may choose its own clip, and nothing else.
     /// </summary>
     public JobContext With(PrivacyPlan privacy) => this with { Settings = Settings with { Privacy = privacy } };
 

@@ -20,8 +20,18 @@ public sealed record JobSettings
     public string Dataset { get; init; } = "";
 
     [Setting("Selects patients. Compare declared columns with declared values, or with multiples of their steps. Join "
-        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"")]
+        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"",
+        IsExpression = true)]
     public string Where { get; init; } = "";
+
+    [Setting("Selects the patients of a population that the study or the job defines: populations { treated { where = "
+        + "\"arm != 'none'\", label = \"Treated patients\" } }. A filter in where applies too.", Example = "treated")]
+    public Definition? Population { get; init; }
+
+    [Setting("Terms of a formula with a name. Each serves wherever a column does, and can use those before it. A "
+        + "number can also have a unit and a step. The job can use the variables of its study without repeating them.",
+        Example = "{ old { is = \"age >= 80\", label = \"80 years or older\" } }")]
+    public ImmutableArray<Definition> Variables { get; init; } = [];
 
     [Setting("Training patients at all hospitals together; in a job without noise, their records. The hospitals agree "
         + "to share this number. It scales the l2 penalty of a local step. 0: not given; a secure sum counts them. "

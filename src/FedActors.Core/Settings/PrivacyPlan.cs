@@ -46,16 +46,17 @@ public sealed record PrivacyPlan(
         Minimum = double.MinValue)]
     double Delta = 1e-6,
     [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
-        + "shortened to half of it. auto: the length of the longest inputs that the dictionary allows, so that "
-        + "clipping does not lower the predicted risks. For mode hospital: 1.",
+        + "shortened to half of it. auto: the recipe finds it. Without the recipe: the length of the longest inputs "
+        + "that the dictionary allows, or 1 for a program and for mode hospital.",
         Default = "auto", Minimum = double.MinValue, Word = "auto")]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
     double SamplingRate = 1,
-    [Setting("Extra rounds in the privacy budget for failed attempts, as a share of all rounds: 0 to 10. The noise is "
-        + "calculated for all of them.", Maximum = 10)]
+    [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
+        + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]
     double Spare = 0.1,
-    [Setting("Shared noise: minimum number of hospitals in a sum.", Minimum = 1, Maximum = 100_000)]
+    [Setting("Shared noise: minimum number of hospitals in a sum. The default follows cohort.minimum.",
+        Minimum = 1, Maximum = 100_000)]
     int MinimumSurvivors = 3,
     [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
         Maximum = 100_000)]
@@ -71,10 +72,15 @@ public sealed record PrivacyPlan(
     /// <summary>Whether the job leaves the clip to its analysis.</summary>
     public bool DerivesClip { get; init; }
 
-    [Setting("Share of epsilon and delta that pays for a test of the final model and for counts of the patients. The "
-        + "training gets the rest. 0: the result has no figures about patients. Only for tables with a target of yes "
-        + "or no.", Maximum = 0.9)]
+    [Setting("Share of the budget that pays for a test of the final model. If too few patients are held out, the "
+        + "training gets it. 0: no test. A training that gives epsilon and protects patients has the default 0.1.",
+        Maximum = 0.9)]
     public double EvaluationShare { get; init; }
+
+    [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "
+        + "with the mean of her rows. A patient with more adds nothing, and only her hospital's log says so.",
+        Minimum = 1, Maximum = 1_000_000)]
+    public int RowsPerPatient { get; init; } = 1;
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="cohort"/> hospitals were
     /// invited.</summary>
@@ -88,6 +94,9 @@ public sealed record PrivacyPlan(
 
     /// <summary>Whether the noise is shared among the hospitals of a secure sum.</summary>
     public bool IsDistributed => Mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital;
+
+    /// <summary>Whether the node clips what each patient adds.</summary>
+    public bool ClipsPatients => Mode is PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed;
 
     /// <summary>The faults within the section. Each fault names a key of <c>job.privacy</c>.</summary>
     public IEnumerable<Fault> FindFaults()

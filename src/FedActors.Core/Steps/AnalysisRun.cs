@@ -17,9 +17,6 @@ namespace FedActors.Core.Steps;
 /// </summary>
 public sealed class AnalysisRun
 {
-    // Shares that are decimal fractions do not add up to exactly 1 in binary.
-    private const double WholeBudget = 1 + 1e-12;
-
     private const int MostFaults = 5;
 
     private readonly IAnalysis _analysis;
@@ -42,6 +39,9 @@ public sealed class AnalysisRun
 
     /// <inheritdoc cref="IAnalysis.Limits"/>
     public Disclosure Limits { get; }
+
+    /// <summary>Null for a job without noise.</summary>
+    public NoiseBudget? Budget => Limits.MainNoise?.Budget;
 
     /// <inheritdoc cref="IAnalysis.Model"/>
     public IJobModel? Model { get; }
@@ -73,21 +73,16 @@ public sealed class AnalysisRun
     public ImmutableArray<Fault> FindFaults(ImmutableArray<HospitalId> hospitals, string file) =>
         [.. ListFaults(hospitals).Take(MostFaults).Select(fault => fault with { Where = $"{file}: {fault.Where}" })];
 
-    /// <summary>The most that the job's noise lets it reveal; default for a job without noise.</summary>
-    /// <param name="hospitals">Those invited to a round; null if they are not known yet.</param>
-    public PrivacyBudget Price(int? hospitals = null)
-    {
-        var privacy = Job.Privacy;
-        if (!Job.HasNoise)
-            return default;
-        if (hospitals is null && privacy.Epsilon is { } limit)
-            return new PrivacyBudget(limit, privacy.Delta);
+    /// <inheritdoc cref="IAnalysis.MeasureNeed"/>
+    public PatientNeed? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
+        _analysis.MeasureNeed(hospitals, data);
 
-        var costs = Limits.Noise.Select(noise => hospitals is { } count ? noise.Price(count) : noise.Price()).ToList();
-        var epsilon = costs.Sum(terms => terms.Cost.Epsilon);
-        if (costs.Count > 1)
-            epsilon = Math.Max(epsilon, privacy.Epsilon ?? 0);
-        return new PrivacyBudget(epsilon, privacy.Delta);
+    /// <summary>The most that the job's noise lets it reveal; default for a job without noise.</summary>
+    public PrivacyBudget Price()
+    {
+        if (Budget is not { } budget)
+            return default;
+        return Job.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Job.Privacy.Delta) : budget.Terms.Cost;
     }
 
     /// <summary>The hash by which hospitals must know the job's start; null if the job names none. A job that only
@@ -148,10 +143,12 @@ public sealed class AnalysisRun
         var state = round.State with { Loss = double.NaN, Figures = [] };
         if (Limits.IsExact && state.Sums == 0)
             state = state.With(new FixedHospitals([.. round.Cohort.Select(hospital => $"{hospital}")]));
-        if (round.Step.Noise is not null && !ContinuesGrant(round.Step))
-            state = state.With(new NoisySteps(CountNoisySteps(state) + 1));
+        var noise = round.Step.Noise;
+        if (noise is not null)
+            state = state.With(new SpentParts(SpentParts.Read(state) + noise.Parts));
 
-        var open = new OpenSum(sum, round.Code);
+        var deviation = noise?.ComputeDeviation(round.Code.Parties, sum.Parties) ?? 0;
+        var open = new OpenSum(sum, round.Code) { Noise = deviation };
         if (round.Step is SumStep step)
             open = open with { Totals = step.ReadTotals(sum) };
         return _analysis.Fold(state, open) with { Sums = state.Sums + 1 };
@@ -173,7 +170,7 @@ public sealed class AnalysisRun
         {
             Guarantee = Job.HasNoise ? $"{Price()}" : "",
             SharedNoise = Quorum.Noise,
-            SpareReleases = Limits.Noise.Select(noise => noise.Releases - noise.Rounds).DefaultIfEmpty().Max(),
+            SpareReleases = Limits.MainNoise is { } noise ? noise.Budget.Reserve / noise.Parts : 0,
             NeedsNominalPatients = Model is { NeedsNominalPatients: true },
             IsExact = Limits.IsExact,
             MayQueue = Limits.RunsProgram,
@@ -181,34 +178,23 @@ public sealed class AnalysisRun
             ModelBytes = Model is { IsDecided: true } ? Model.Bytes : 0,
         };
 
-    private static bool ContinuesGrant(Step step) => step is { Noise.Rounds: > 1, Iteration: > 1 };
-
-    private static int CountNoisySteps(State state) => state.Find<NoisySteps>()?.Begun ?? 0;
-
     private static FaultException Mismatch(string what) => new(new Fault(
         SumFaults.SecaggPlanMismatch, what, "", "Use the same version of FedActors at the hub and the hospitals."));
 
     private static FaultException RefuseNoise(string what) => new(new Fault(SumFaults.SecaggPlanMismatch, what,
-        "job.privacy", "The analysis has a fault. Its Limits.Noise must list the noise of each of its steps."));
+        "job.privacy", "The analysis has a fault. Its Limits.Noise must list its noise, all of one budget."));
 
-    // Officers approve the noise in the limits. A step may take its length from earlier sums, but nothing else.
+    // Officers approve the budget. A step may take its length and its parts from earlier sums, but nothing else.
     private bool HasPlannedNoise(State state, Step step)
     {
         if (step.Noise is not { } noise)
             return !Job.HasNoise;
-
-        var position = CountNoisySteps(state) - (ContinuesGrant(step) ? 1 : 0);
-        if (Limits.Noise.ElementAtOrDefault(position) is not { } planned)
-            return false;
-        return KeepsGuarantee(noise)
-            && noise.Privacy.SamplingRate == planned.Privacy.SamplingRate
-            && noise.Share == planned.Share
-            && noise.Rounds == planned.Rounds
-            && noise.SumsPerRound == planned.SumsPerRound;
+        return IsOfBudget(noise) && SpentParts.Read(state) + noise.Parts <= noise.Budget.Parts;
     }
 
-    private bool KeepsGuarantee(StepNoise noise) =>
-        Job.Privacy == noise.Privacy with { Clip = Job.Privacy.Clip, SamplingRate = Job.Privacy.SamplingRate };
+    private bool IsOfBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();
+
+    private bool KeepsGuarantee(NoiseBudget budget) => Job.Privacy == budget.Privacy with { Clip = Job.Privacy.Clip };
 
     private void CheckStart()
     {
@@ -219,10 +205,10 @@ public sealed class AnalysisRun
 
     private void CheckBudget()
     {
-        if (Job.HasNoise == Limits.Noise.IsEmpty || !Limits.Noise.All(KeepsGuarantee))
+        if (Budget is { } budget ? !KeepsGuarantee(budget) : Job.HasNoise)
             throw RefuseNoise("The analysis does not plan the noise that its job asks for.");
-        if (Limits.Noise.Any(noise => noise.Share <= 0) || Limits.Noise.Sum(noise => noise.Share) > WholeBudget)
-            throw RefuseNoise("The steps of the analysis together cost more than the job's privacy budget.");
+        if (!Limits.Noise.All(IsOfBudget))
+            throw RefuseNoise("The job's privacy budget does not cover a step of the analysis.");
         if (Job.HasNoise && Job.Privacy.EvaluationShare != 0 && Model is null)
             throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 "The job trains no model, so it evaluates none.", "job.privacy.evaluation-share",
@@ -252,8 +238,4 @@ public sealed class AnalysisRun
         foreach (var fault in Limits.Noise.SelectMany(noise => noise.FindFaults(invited)))
             yield return fault;
     }
-
-    /// <param name="Begun">How many entries of <see cref="Disclosure.Noise"/> have a sum.</param>
-    [Finding("noisy-steps")]
-    private sealed record NoisySteps(int Begun);
 }

@@ -27,6 +27,10 @@ public interface IAnalysis
     /// <summary>Why so many hospitals cannot carry out the analysis; empty if they can.</summary>
     IEnumerable<Fault> FindFaults(int hospitals) => [];
 
+    /// <summary>The patients that the job's noise needs; null if the analysis has no such rule.</summary>
+    /// <param name="data">The patients of all hospitals, as only a simulation has them. Else empty.</param>
+    PatientNeed? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) => null;
+
     /// <summary>The state before the first sum of this analysis.</summary>
     /// <param name="before">What earlier analyses of the job have found, and the job's start weights.</param>
     State Start(State before) => before;
@@ -62,18 +66,28 @@ public sealed record Disclosure(int MostRounds)
     /// column. The job of a program can have a pattern of its dictionary here, such as <c>f*</c>.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
 
+    /// <summary>The variables that a hospital computes into the job's table. <see cref="Columns"/> has the columns that
+    /// they read.</summary>
+    public ImmutableArray<string> Variables { get; init; } = [];
+
     /// <summary>One plain phrase for each kind of sum that may leave a hospital, for its data officer.</summary>
     public ImmutableArray<string> Sums { get; init; } = [];
 
-    /// <summary>What the job does, and each of its formulas, as sentences for the data officer.</summary>
+    /// <summary>What the job does, for the data officer. The page adds the settings itself.</summary>
     public ImmutableArray<string> Work { get; init; } = [];
 
     /// <summary>The method in a few words, for logs and lists; null if the name of the analysis says it all.</summary>
     public string? Method { get; init; }
 
-    /// <summary>The noise of each step, in their order. Repeated steps of one training share an entry. Empty for a job
+    /// <summary>Each kind of sum with noise, with the most parts that it takes. All share one budget. Empty for a job
     /// without noise.</summary>
     public ImmutableArray<StepNoise> Noise { get; init; } = [];
+
+    /// <summary>The noise that most rounds have; null for a job without noise.</summary>
+    public StepNoise? MainNoise => Noise.MaxBy(noise => noise.Rounds);
+
+    /// <summary>What the privacy guarantee relies on although no node can enforce it, in sentences.</summary>
+    public ImmutableArray<string> Trusted { get; init; } = [];
 
     /// <summary>Whether the result can contain patients' rows, as a model does after gradient steps without noise.
     /// </summary>
@@ -93,8 +107,9 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>The share of each hospital's patients that only tests a model.</summary>
     public double HeldOut { get; init; }
 
-    /// <summary>Whether a formula computes with columns. Arithmetic can single out a patient.</summary>
-    public bool HasArithmetic { get; init; }
+    /// <summary>The comparisons, arithmetic and knots that the analysis has written itself, as R writes them. Such an
+    /// expression can single out a patient.</summary>
+    public ImmutableArray<string> Expressions { get; init; } = [];
 
     /// <summary>Whether the result has figures of single hospitals.</summary>
     public bool ShowsHospitals { get; init; }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
+using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -15,6 +16,17 @@ public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
     /// <summary>For a <see cref="SumStep"/>: one total for each number of the question. Totals with noise need not be
     /// whole or positive.</summary>
     public ImmutableArray<double> Totals { get; init; } = [];
+
+    /// <summary>The standard deviation of the noise in each total; 0 without noise.</summary>
+    public double Noise { get; init; }
+}
+
+/// <summary>The finding that says how much of its <see cref="NoiseBudget"/> a job has used. It includes the sum that is
+/// being folded, and no failed attempt.</summary>
+[Finding("spent-parts")]
+public sealed record SpentParts(int Parts)
+{
+    public static int Read(State state) => state.Find<SpentParts>()?.Parts ?? 0;
 }
 
 /// <summary>The finding that names the hospitals of an exact analysis, from its first sum on.</summary>

@@ -103,10 +103,10 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
     private ResultPrivacy DescribePrivacy(int invited)
     {
         var described = new ResultPrivacy(EnumText.Of(Job.Privacy.Mode));
-        if (run.Limits.Noise is not [var first, ..])
+        if (run.Limits.MainNoise is not { } noise)
             return described;
 
-        var cost = run.Price(invited);
+        var cost = run.Price();
         var caveat = Job.Terms.EarlierJob is { } earlier
             ? $"Epsilon does not cover the model of '{earlier}', from which this job started."
             : "";
@@ -114,12 +114,12 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         {
             Epsilon = cost.Epsilon,
             Delta = cost.Delta,
-            NoiseMultiplier = first.Multiplier,
-            SamplingRate = first.Privacy.SamplingRate,
-            Releases = first.Releases,
-            Shares = first.ChooseGrid(invited).Shares,
+            NoiseMultiplier = noise.Multiplier,
+            SamplingRate = noise.Privacy.SamplingRate,
+            Releases = noise.Budget.Releases,
+            Shares = noise.ChooseGrid(invited).Shares,
             EvaluationShare = Job.Privacy.EvaluationShare,
-            Caveat = caveat,
+            Caveat = string.Join(' ', run.Limits.Trusted.Add(caveat)).Trim(),
         };
     }
 }

@@ -21,24 +21,21 @@ public sealed record RoundTask(
 
     public Thresholds Thresholds => Quorum.ChooseThresholds(Cohort.Length);
 
-    /// <summary>Whether the step needs a new grant of the hospital's ledger.</summary>
-    public bool BeginsGrant => Step.Noise is not null && (Step.Noise.Rounds == 1 || Step.Iteration <= 1);
+    /// <summary>Whether the step needs the job's grant from the hospital's ledger.</summary>
+    public bool BeginsGrant => Step.Noise is not null && State.Sums == 0;
 
     /// <summary>Whether the sum of these vectors could wrap.</summary>
     /// <inheritdoc cref="Code" path="/exception"/>
     public bool Overflows() => Code.ToRing(Step.Noise?.MeasureTail(Cohort.Length) ?? 0).Overflows(Cohort.Length);
 
-    /// <summary>What a round with noise asks of the ledger. The ledger keeps one grant for each step. All rounds of one
-    /// training share theirs.</summary>
+    /// <summary>What a round with noise asks of the ledger. All rounds of a job share one grant.</summary>
     public ChargeRequest Price(RoundId id)
     {
         var noise = Step.Noise!;
-        var roundOfGrant = noise.Rounds > 1 ? Step.Iteration : 1;
-        var firstRound = id.Round - roundOfGrant + 1;
         // The hub sees the ledger's head. So the grant's name must not depend on an earlier model.
-        var grant = new CanonicalWriter("FA/grant/v2")
-            .Digest(Run.Compiled.Identity).Int64(Run.Job.Start.NominalPatients).Int32(firstRound).Seal();
-        return new ChargeRequest(id.Job, grant, roundOfGrant, id.Attempt, noise.Price(Cohort.Length));
+        var grant = new CanonicalWriter("FA/grant/v3")
+            .Digest(Run.Compiled.Identity).Int64(Run.Job.Start.NominalPatients).Seal();
+        return new ChargeRequest(id.Job, grant, id.Round, id.Attempt, noise.Budget.Terms) { Releases = noise.Parts };
     }
 
     /// <summary>The record of this round, with everything that follows from its sum.</summary>
@@ -50,6 +47,7 @@ public sealed record RoundTask(
             Step = Step.Name,
             Iteration = Step.Iteration,
             TotalWeight = sum.TotalWeight,
+            BudgetParts = Step.Noise?.Parts ?? 0,
             Loss = next.Loss,
             Figures = next.Figures,
             Shortened = sum.Shortened,

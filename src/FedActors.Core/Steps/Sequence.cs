@@ -18,16 +18,18 @@ public sealed class Sequence : IAnalysis
         Limits = new Disclosure(_parts.Sum(part => part.Limits.MostRounds))
         {
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
+            Variables = [.. _parts.SelectMany(part => part.Limits.Variables).Distinct()],
             Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],
             Work = [.. _parts.SelectMany(part => part.Limits.Work)],
             Method = _parts.Select(part => part.Limits.Method).FirstOrDefault(method => method is not null),
             Noise = [.. _parts.SelectMany(part => part.Limits.Noise)],
+            Trusted = [.. _parts.SelectMany(part => part.Limits.Trusted)],
             CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
             RunsProgram = _parts.Any(part => part.Limits.RunsProgram),
             HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
             ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
             PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
-            HasArithmetic = _parts.Any(part => part.Limits.HasArithmetic),
+            Expressions = [.. _parts.SelectMany(part => part.Limits.Expressions).Distinct()],
             MostCells = _parts.Select(part => part.Limits.MostCells).DefaultIfEmpty().Max(),
             IsExact = _parts.Any(part => part.Limits.IsExact),
         };
@@ -40,6 +42,9 @@ public sealed class Sequence : IAnalysis
     public IHeir? Heir => _parts.Select(part => part.Heir).FirstOrDefault(heir => heir is not null);
 
     public IEnumerable<Fault> FindFaults(int hospitals) => _parts.SelectMany(part => part.FindFaults(hospitals));
+
+    public PatientNeed? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
+        _parts.Select(part => part.MeasureNeed(hospitals, data)).FirstOrDefault(need => need is not null);
 
     public State Start(State before) => Begin(part: 0, before, sumsBefore: 0);
 

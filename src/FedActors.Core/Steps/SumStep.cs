@@ -18,17 +18,20 @@ public sealed record SumStep : Step
     /// <summary>The largest number in an answer. A double then holds the sum of 2^17 hospitals exactly.</summary>
     public const long LargestNumber = WideNumbers.DigitBase;
 
-    /// <param name="job">If it has noise, the step is one release. The job's clip limits the length of one patient's
+    /// <param name="job">If it has noise, the step is its only sum. The job's clip limits the length of one patient's
     /// numbers.</param>
-    /// <param name="share">The share of the job's epsilon and delta that the release costs.</param>
-    public SumStep(string name, JobContext job, IQuestion question, double share = 1) : base(name)
+    public SumStep(string name, JobContext job, IQuestion question)
+        : this(name, job, question, job.HasNoise ? StepNoise.ForOnlySum(job, question.Length) : null)
+    {
+    }
+
+    /// <param name="noise">For as many numbers as the question has; null in a job without noise.</param>
+    public SumStep(string name, JobContext job, IQuestion question, StepNoise? noise) : base(name)
     {
         Question = question;
         Patients = job.Patients;
-        if (!job.HasNoise)
-            return;
-        Noise = StepNoise.ForSum(job, question.Length, share);
-        WeightCap = Noise.WeightCap;
+        Noise = noise;
+        WeightCap = noise?.WeightCap;
     }
 
     public IQuestion Question { get; }
@@ -41,7 +44,7 @@ public sealed record SumStep : Step
         return new FixedPointCode(64, hospitals, weightCap: 1, range: 1, values: 1, counts, mostScaleBits: 8);
     }
 
-    public override ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.Check(Question));
+    public override ValueTask<Readiness> PrepareAsync(IJobData data) => Question.PrepareAsync(data);
 
     public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop)
     {
@@ -122,4 +125,7 @@ public interface IQuestion
     /// <summary>The question as one hospital answers it. Only a job with figures of single hospitals needs the name.
     /// </summary>
     IQuestion For(HospitalId hospital) => this;
+
+    /// <inheritdoc cref="Step.PrepareAsync"/>
+    ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.Check(this));
 }

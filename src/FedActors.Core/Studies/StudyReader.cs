@@ -4,7 +4,6 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
@@ -13,18 +12,58 @@ namespace FedActors.Core.Studies;
 /// checks. Each job is read once. Thread-safe.</summary>
 public sealed class StudyReader(AnalysisFactory analyses)
 {
-    // Sums of decimal budgets are not exact in binary. The ledger enforces the policy's limit without this.
-    private const double Rounding = 1 + 1e-12;
-
     private readonly ConcurrentDictionary<(Digest Study, Digest Job), StudyJob> _jobs = new();
     private readonly ConcurrentDictionary<Digest, PlannedJobs> _planned = new();
 
-    /// <summary>Whether all these costs together fit the study's budget.</summary>
-    public static bool CanPay(StudyPlan study, IReadOnlyCollection<PrivacyBudget> costs)
+    /// <summary>Whether the study's budget pays for its planned jobs and these others. Their Renyi divergences add up.
+    /// The order follows from the study alone, so it is fixed before the first release.</summary>
+    public static bool CanPay(StudyPlan study, IReadOnlyList<StudyJob> planned, IEnumerable<StudyJob> others)
     {
-        var budget = study.Budget.GetValueOrDefault();
-        return costs.Sum(cost => cost.Epsilon) <= budget.Epsilon * Rounding
-            && costs.Sum(cost => cost.Delta) <= budget.Delta * Rounding;
+        if (study.Budget is not { } budget)
+            return !planned.Concat(others).Any(job => job.HasNoise);
+
+        // Planned jobs with sampling may need another rule than the usual one.
+        CompositionRule[] rules =
+        [
+            CompositionRule.For(budget),
+            .. RdpAccountant.IntegerOrders.Select(order => new CompositionRule((int)order, budget.Delta)),
+            CompositionRule.Basic,
+        ];
+        var chosen = rules.Select(rule => Admit(PrivacyFilter.Start(rule), planned)).FirstOrDefault(one => one != null);
+        return Admit(chosen, others) is not null;
+
+        PrivacyFilter? Admit(PrivacyFilter? filter, IEnumerable<StudyJob> jobs) => jobs.Where(job => job.HasNoise)
+            .Aggregate(filter, (soFar, job) => soFar?.Admit(job.Run.Budget!.Terms, budget));
+    }
+
+    /// <summary>What these jobs with noise cost together, for people. One job shows its own cost.</summary>
+    public static double MeasureEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
+    {
+        var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Run.Budget!.Terms.Whole));
+        return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : all.Spent(delta).Epsilon;
+    }
+
+    /// <summary>FA-8105 if the job does not stay within this version of its study; else null.</summary>
+    /// <param name="where">The job's file, for the fault.</param>
+    public static Fault? FindExcess(StudyPlan study, StudyJob job, string where)
+    {
+        var settings = job.Job.Settings;
+        if (settings.Dataset != study.Dataset)
+            return Exceed(
+                $"The job reads the dataset '{settings.Dataset}', but its study has '{study.Dataset}'.", where,
+                "dataset");
+        if (job.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
+            return Exceed(
+                $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
+        if (job.HasNoise && study.Budget is null)
+            return Exceed("The job has noise, but its study has no privacy budget.", where, "privacy");
+        if (settings.Variables.FirstOrDefault(one => one.Contradicts(study.Variables)) is { } variable)
+            return Exceed($"The study defines the variable '{variable.Name}' otherwise.", where, "variables");
+        if (settings.Variables.FirstOrDefault(one => study.Columns.Any(one.HasName)) is { } column)
+            return Exceed($"'{column.Name}' is a column of the study, and no variable.", where, "variables");
+        if (settings.Population is { } population && population.Contradicts(study.Populations))
+            return Exceed($"The study defines the population '{population.Name}' otherwise.", where, "population");
+        return null;
     }
 
     /// <summary>Reads a job, and checks that it stays within its study.</summary>
@@ -52,7 +91,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
                 StudyRules.OutOfRange("privacy", "Give an epsilon above 0, and a delta between 0 and 1."));
 
         var jobs = ReadEach(study);
-        if (!CanPay(plan, [.. jobs.Known.Select(job => job.Cost)]))
+        if (!CanPay(plan, jobs.Known, []))
             throw new FaultException(new Fault(JobFaults.StudyBudgetSpent,
                 $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
                 "Raise epsilon or delta of the study, or lower those of the jobs."));
@@ -80,19 +119,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
     private StudyJob Read(StudyPlan study, CompiledJob compiled, string where)
     {
         if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
-            throw Exceed("The job was not made for this study.", where, "name");
+            throw new FaultException(Exceed("The job was not made for this study.", where, "name"));
 
         var run = Open(compiled, where);
-        var dataset = run.Job.Settings.Dataset;
-        if (dataset != study.Dataset)
-            throw Exceed(
-                $"The job reads the dataset '{dataset}', but its study has '{study.Dataset}'.", where, "dataset");
-        if (run.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
-            throw Exceed(
-                $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
-        if (run.Job.HasNoise && study.Budget is null)
-            throw Exceed("The job has noise, but its study has no privacy budget.", where, "privacy");
-        return new StudyJob(run, run.Price());
+        var job = new StudyJob(run, run.Price());
+        return FindExcess(study, job, where) is { } excess ? throw new FaultException(excess) : job;
     }
 
     private AnalysisRun Open(CompiledJob job, string where)
@@ -115,9 +146,9 @@ public sealed class StudyReader(AnalysisFactory analyses)
         }
     }
 
-    private static FaultException Exceed(string what, string where, string key) => new(new Fault(
+    private static Fault Exceed(string what, string where, string key) => new(
         JobFaults.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
-        "Change the job, or propose a wider study under another name."));
+        "Change the job, or widen the study with 'fedactors study amend'.");
 }
 
 /// <summary>The jobs that a study has planned.</summary>

@@ -30,9 +30,6 @@ public sealed class GlobalModel
     /// <inheritdoc cref="Own" path="/param"/>
     public static GlobalModel Unread(byte[] bytes, Digest hash) => new(hash, bytes, 0, ElementType.Float32);
 
-    /// <summary>The parameters alone.</summary>
-    public GlobalModel WithoutState() => StateLength == 0 ? this : FromBytes(ParameterBytes().Span, _length, Element);
-
     /// <summary>Creates a model from its parameters and state, and calculates its hashes.</summary>
     /// <param name="parameters">All finite.</param>
     /// <param name="state">The strategy's state: momentum or second moments. Empty for most

@@ -108,6 +108,12 @@ public static class DataFaults
     /// [trainers.md](trainers.md#how-good-is-the-model).</remedy>
     public static readonly FaultNumber TrainerTestsAnotherModel = new(4058, ExitCode.Failed);
 
+    /// <summary>A job with noise for patients trusts that a script computes each patient alone. The node tests this with
+    /// made-up patients, before it charges its ledger. The script has failed this test, gave no usable gradient, or
+    /// lacks made-up files. No real patient took part.</summary>
+    /// <remedy>Correct the script. [The guide](trainers.md#noise-for-patients) lists the usual mistakes.</remedy>
+    public static readonly FaultNumber ScriptMixesPatients = new(4059, ExitCode.BadInput);
+
     /// <summary>The file in <c>node.hospital.opted-out</c> cannot be read, or it lists patients and the dataset has no
     /// column <c>patient</c>. Or an id in the list differs from a patient's id only in leading zeros, case, spaces or
     /// punctuation, as after a spreadsheet. No snapshot is taken, because it could hold a patient who has opted

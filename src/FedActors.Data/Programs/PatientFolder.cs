@@ -206,6 +206,12 @@ public sealed class PatientFolder
         return new PatientFolder(_train, standIns, _source);
     }
 
+    /// <summary>The training patients alone.</summary>
+    internal PatientFolder KeepTraining() => new(_train, new Records(_train.Table, [], []), _source);
+
+    /// <summary>The held-out patients alone.</summary>
+    internal PatientFolder KeepHeldOut() => new(new Records(_train.Table, [], []), _heldOut, _source);
+
     /// <summary>The same patients, but the training rows have each other's values in these columns.</summary>
     internal PatientFolder Shuffle(ImmutableArray<string> columns) =>
         new(_train, _heldOut, _source) { _shuffled = columns, _files = _files };
@@ -213,8 +219,11 @@ public sealed class PatientFolder
     /// <summary>The number of patients to train on.</summary>
     public int Trained => _train.Count;
 
-    /// <summary>The rows to train on. A patient can have several.</summary>
+    /// <summary>The number of rows to train on. A patient can have several.</summary>
     internal int TrainedRows => _train.Rows.Length;
+
+    /// <summary>The rows to train on.</summary>
+    internal Records Training => _train;
 
     /// <summary>The rows to evaluate on.</summary>
     internal Records HeldOut => _heldOut;

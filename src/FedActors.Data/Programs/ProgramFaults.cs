@@ -37,6 +37,27 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
             program.Where, "'fedactors simulate' says what does not fit.");
     }
 
+    /// <param name="part">What differs: gradient or prediction.</param>
+    public Fault DescribeDependence(string part) => new(DataFaults.ScriptMixesPatients,
+        $"{Subject} gave a made-up patient another {part} after a new start, among other patients. Noise cannot "
+            + "protect patients who affect each other.", program.Where,
+        "Compute each patient alone. Use no mean, scale or class weight of all patients, mix no patients, and remember "
+            + "none. Load frozen weights from a file or seed them, and draw only from the usual global generators.");
+
+    /// <param name="error">The script's first error.</param>
+    public Fault DescribeEmptyGradients(string? error)
+    {
+        var what = $"{Subject} gave no gradient for made-up patients with one row: each one failed, or was all zeros.";
+        if (mayQuote && error is not null)
+            what += $" Its first error: {PeerText.Safe(error)}";
+        return new(DataFaults.ScriptMixesPatients, what, program.Where,
+            $"Read the program's output: {LogFile}. The script must work for any values that the dictionary allows.");
+    }
+
+    public Fault DescribeUnfitPredictions(string reason) => new(DataFaults.TrainerResultUnfit,
+        $"{Subject} gave predictions for made-up patients that do not fit. {reason}", program.Where,
+        $"Let predict return one prediction for each row. If it raises an error, read {LogFile}.");
+
     public Fault DescribeEarlyEnd(ProgramProcess process)
     {
         var what = $"{Subject} {process.End} before it had a result.";

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Programs;
 
@@ -13,6 +14,15 @@ namespace FedActors.Data.Programs;
 internal sealed record ProgramJob(
     string Name, Digest Hash, string Folder, ModelPlan Model, ImmutableArray<Metric> Metrics, bool HasNoise)
 {
+    /// <summary>Whether the program gives gradients and predictions of single patients.</summary>
+    public bool ClipsPatients { get; init; }
+
+    public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
+
     public static ProgramJob From(TrainingJob job) => new(
-        job.Job.ShortName, job.Hash, JobFolders.Name(job), job.Model, job.Evaluation.Metrics, job.HasNoise);
+        job.Job.ShortName, job.Hash, JobFolders.Name(job), job.Model, job.Evaluation.Metrics, job.HasNoise)
+    {
+        ClipsPatients = job.Privacy.ClipsPatients,
+        Dictionary = job.Job.Dictionary,
+    };
 }

@@ -40,7 +40,7 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
     public async Task WorkAsync(ProgramTask task, string data, TaskFiles files, CancellationToken stop)
     {
         if (!files.IsThere)
-            files.Write(task.Job.Model.Layout, task.Model.Span);
+            files.Write(task);
         Directory.CreateDirectory(Path.Combine(site.Folder, ProgramProcess.Results));
         var line = _line ??= new ProgramLine(site.Folder, isLocal: !Program.IsAttached);
         var process = Program.IsAttached ? null : await ProvideProcessAsync(task.Job.Folder, files, stop);

@@ -1,5 +1,7 @@
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
@@ -9,13 +11,15 @@ namespace FedActors.Data.Programs;
 /// Trains and tests models with a hospital's own program. One call at a time. A task either trains or tests. A program
 /// that trains gets no held-out patient. A program that tests must not train: see <see cref="TestedWeights"/>.
 /// </summary>
-public sealed class ProgramTrainer : ITrainer
+public sealed class ProgramTrainer : IPatientGradients
 {
     private readonly PatientFolder _all;
     private readonly ProgramSite _site;
     private PatientFolder _patients;                                            // those of the job
     private ProgramJob? _job;
     private bool _hasPassedControl;
+    private bool _isIndependent;
+    private bool _hasToldOfFailures;
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
@@ -38,6 +42,12 @@ public sealed class ProgramTrainer : ITrainer
 
     /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
     public Action<FaultException>? Failed { get; init; }
+
+    /// <inheritdoc />
+    public int Patients => _patients.Trained;
+
+    /// <inheritdoc />
+    public bool CanPredict { get; private set; }
 
     /// <summary>The full path of the folder where the program works.</summary>
     internal string Folder => _site.Folder;
@@ -93,8 +103,40 @@ public sealed class ProgramTrainer : ITrainer
     }
 
     /// <inheritdoc />
+    public async ValueTask<Fault?> CheckAsync(ReadOnlyMemory<double> weights, CancellationToken stop)
+    {
+        if (_isIndependent)
+            return null;
+        string[] columns = [.. _all.Training.Table.Columns.Select(column => column.Name)];
+        string[] needed = [.. Job.Model.Preparation.Needed];
+        var patients = new MadeUpPatients(Choice.Program, new DataDictionary(Job.Dictionary), columns, needed);
+        var check = new IndependenceCheck(Tasks, Job, Choice.Faults);
+        var fault = await TryAsync(() => check.RunAsync(patients, weights, stop));
+        _isIndependent = fault is null;
+        CanPredict = check.Predicts;
+        if (fault is not null)
+            Failed?.Invoke(new FaultException(fault));
+        return fault;
+    }
+
+    /// <inheritdoc />
+    public async ValueTask ReadGradientsAsync(
+        ReadOnlyMemory<double> weights, ReadOnlyMemory<int> patients, GradientReader read, CancellationToken stop)
+    {
+        if (!_isIndependent)
+            throw new InvalidOperationException("The program has not passed its test with made-up patients.");
+        var all = TaskPatient.List(_patients.Training);
+        var drawn = Array.ConvertAll(patients.ToArray(), patient => all[patient]);
+        var tasks = new PatientTasks(Tasks, Job);
+        var report = await tasks.ReadGradientsAsync(_patients, tasks.ToBytes(weights.Span), drawn, read, stop);
+        TellOfFailures(report.Failed, "gradient", report.Error);
+    }
+
+    /// <inheritdoc />
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
+        if (Job.ClipsPatients)
+            return await PredictEachAsync(model, stop);
         if (HasNobody(Job))
             return new ProgramTest(Job, _patients.HeldOut).Read(null, null);
         var test = await TestAsync(PlanTest(model), stop);
@@ -103,8 +145,10 @@ public sealed class ProgramTrainer : ITrainer
 
     /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
-    public Task<DrawnTest> TestAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-        TestAsync(PlanTest(model) with { WantsPictures = true }, stop);
+    public async Task<DrawnTest> TestAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        Job.ClipsPatients
+            ? new DrawnTest(await PredictEachAsync(model, stop), [])
+            : await TestAsync(PlanTest(model) with { WantsPictures = true }, stop);
 
     /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
     public Task RestAsync() => Tasks.RestAsync();
@@ -112,11 +156,49 @@ public sealed class ProgramTrainer : ITrainer
     /// <inheritdoc />
     public ValueTask DisposeAsync() => Tasks.DisposeAsync();
 
+    private static async Task<Fault?> TryAsync(Func<Task<Fault?>> check)
+    {
+        try
+        {
+            return await check();
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0];
+        }
+    }
+
+    private async Task<Predictions> PredictEachAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    {
+        var heldOut = _patients.HeldOut;
+        var test = new ProgramTest(Job, heldOut);
+        if (heldOut.Count == 0 || Job.Model.Outcome == OutcomeKind.Nothing)
+            return test.Read(null, null);
+        var answers =
+            await new PatientTasks(Tasks, Job).PredictAsync(_patients, model, TaskPatient.List(heldOut), stop);
+        var predictions = test.ReadEach(answers);
+        if (answers.Length > 0)
+            TellOfFailures(heldOut.Count - predictions.PatientsOf(predictions.Truth.Rows), "prediction", error: null);
+        return predictions;
+    }
+
+    // The job has noise, so only the hospital's own log may tell.
+    private void TellOfFailures(int patients, string part, string? error)
+    {
+        if (patients == 0 || _hasToldOfFailures)
+            return;
+        _hasToldOfFailures = true;
+        var example = _all.MayQuote && error is not null ? $" The first error: {PeerText.Safe(error)}" : "";
+        _site.Log($"The training program '{Choice.Program.Name}' gave no {part} for {patients:#,0} patients. They add "
+            + $"nothing to the job.{example}");
+    }
+
     private async Task<Fault?> AcceptAsync(ProgramJob job)
     {
         if (Choice.HasAccepted(job.Hash))
             return null;
         _hasPassedControl = false;
+        _isIndependent = false;
         // The program of the last plan has the old settings, and its copy may be deleted now.
         await Tasks.EndLastPlanAsync();
         return Choice.Accept(job.Hash, job.Model.Program);

@@ -26,6 +26,8 @@ internal sealed record TaskFiles(string Root, string Id)
     private const string Tested = ".predictions.safetensors";
     private const string Measured = ".metrics.safetensors";
     private const string Images = ".images.json";
+    private const string Each = ".each";
+    private const string Patients = "patients.json";
     private const string Done = ".json";
     private const int MostImageBytes = 32 << 20;
 
@@ -38,14 +40,17 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <summary>Whether the program has finished the task.</summary>
     public bool IsDone => File.Exists(ResultOf(Done));
 
-    /// <param name="model">All numbers of the layout, in its type.</param>
-    public void Write(ModelLayout layout, ReadOnlySpan<byte> model)
+    public void Write(ProgramTask task)
     {
         Directory.CreateDirectory(Folder);
+        File.Delete(PathOf(Patients));
+        if (!task.Patients.IsEmpty)
+            File.WriteAllText(
+                PathOf(Patients), JsonSerializer.Serialize(task.DescribePatients(), JsonSerializerOptions.Web));
         File.Delete(PathOf(Weights + ".part"));
         using (var file =
             new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
-            Safetensors.Write(file, layout, model);
+            Safetensors.Write(file, task.Job.Model.Layout, task.Model.Span);
         File.Move(PathOf(Weights + ".part"), PathOf(Weights), overwrite: true);
     }
 
@@ -63,13 +68,35 @@ internal sealed record TaskFiles(string Root, string Id)
             : Subtract(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
         if (!isFinite)
             throw new FormatException("The weights are not finite.");
-        using var done = Open(Done);
-        var said = done.Length <= ProgramMessage.Longest
-            ? JsonSerializer.Deserialize<ProgramMessage>(done, JsonSerializerOptions.Web)
-            : null;
+        var said = ReadMessage<ProgramMessage>();
         return said is { Patients: >= 0 and var trained }
             ? new TrainingResult(Math.Min(trained, patients.TrainedRows), said.Loss ?? double.PositiveInfinity)
             : throw new FormatException("The number of patients is missing.");
+    }
+
+    /// <summary>What the program says about a task with single patients.</summary>
+    /// <exception cref="FormatException">It says nothing.</exception>
+    public PatientReport ReadReport() =>
+        ReadMessage<PatientReport>() ?? throw new FormatException("The number of patients is missing.");
+
+    /// <summary>Reads vectors that follow each other in one file. If it throws, no vector has been read.</summary>
+    /// <exception cref="FormatException">The file has another length.</exception>
+    public PatientReport ReadEach(ElementType element, int length, int count, GradientReader read)
+    {
+        var report = ReadReport();
+        using var file = Open(Each);
+        var bytes = new byte[element.Size() * length];
+        if (file.Length != (long)bytes.Length * count)
+            throw new FormatException($"The file ID{Each} has {file.Length:#,0} bytes instead of "
+                + $"{(long)bytes.Length * count:#,0}.");
+        var vector = new double[length];
+        for (var done = 0; done < count; done++)
+        {
+            file.ReadExactly(bytes);
+            element.Read(bytes, vector);
+            read(vector);
+        }
+        return report;
     }
 
     /// <summary>Reads the weights that the program sent back, in the layout's type.</summary>
@@ -109,7 +136,7 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <summary>Deletes the task and its result.</summary>
     public async Task DeleteAsync()
     {
-        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images])
+        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images, Each])
         {
             // A program can put a folder there. The folder is deleted before the next program starts.
             if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
@@ -126,6 +153,14 @@ internal sealed record TaskFiles(string Root, string Id)
         var tasks = Directory.CreateDirectory(Path.Combine(Root, ProgramProcess.Tasks));
         foreach (var old in tasks.EnumerateDirectories(pattern).Where(old => old.Name != Id))
             await new TaskFiles(Root, old.Name).DeleteAsync();
+    }
+
+    private T? ReadMessage<T>() where T : class
+    {
+        using var done = Open(Done);
+        return done.Length <= ProgramMessage.Longest
+            ? JsonSerializer.Deserialize<T>(done, JsonSerializerOptions.Web)
+            : null;
     }
 
     private string PathOf(string name) => Path.Combine(Folder, name);

@@ -82,12 +82,12 @@ internal sealed class TaskRunner : IAsyncDisposable
     public Task EndProgramAsync() => CleanAsync(() => _session.StopAsync("Another job needs the machine."));
 
     /// <inheritdoc cref="ProgramTrainer.RestAsync"/>
-    public Task RestAsync() => CleanAsync(async () =>
-    {
-        // Without a line, a shared folder belongs to another job.
-        if (!_site.IsShared || _session.IsListening)
-            await ForgetJobAsync();
-    });
+    public Task RestAsync() => CleanAsync(ForgetOwnJobAsync);
+
+    /// <summary>Rests between the tasks of one piece of work. After <see cref="DisposeAsync"/>, it does nothing,
+    /// because the owner may be deleting the folder.</summary>
+    public Task RestIfOpenAsync() =>
+        CleanAsync(() => _closing.IsCancellationRequested ? Task.CompletedTask : ForgetOwnJobAsync());
 
     /// <summary>Empties a shared folder, and stops listening there until there is a task again.</summary>
     public Task LeaveFolderAsync() => CleanAsync(() =>
@@ -183,6 +183,10 @@ internal sealed class TaskRunner : IAsyncDisposable
         await _session.KillAsync();
         await task.DeleteAsync();
     }
+
+    // Without a line, a shared folder belongs to another job.
+    private Task ForgetOwnJobAsync() =>
+        !_site.IsShared || _session.IsListening ? ForgetJobAsync() : Task.CompletedTask;
 
     // Ends the program, and deletes all that it could pass on to the next job.
     private async Task ForgetJobAsync()

@@ -27,6 +27,10 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// </summary>
     public string Start { get; init; } = "";
 
+    /// <summary>The folder with made-up or public files. They test a script before a job with noise for patients.
+    /// </summary>
+    public string MadeUp { get; init; } = "";
+
     /// <summary>The SHA-256 of each version of the files that the hospital has agreed to run. Null only in a
     /// simulation, which runs any version.</summary>
     public ImmutableArray<Digest>? Approved { get; init; }

@@ -27,6 +27,8 @@ public static partial class PatientQuery
         PatientSource source, Func<string, bool> isName, Func<string, bool>? isCopied,
         Func<DbConnection, string, string> wrap, CancellationToken stop)
     {
+        if (source.Frame is { } frame)
+            return frame.ToTable();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(source.TimeLimit);
         var end = limit.Token;
@@ -61,7 +63,7 @@ public static partial class PatientQuery
                 files.UseStreamingMode = true;
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
-            using var cancelled = end.Register(command.Cancel);
+            using var interrupter = new QueryInterrupter(command, end);
             command.CommandText = wrap(connection, QueryServer.Checked(command, query.Text, source, isName));
             var table = QueryReader.Read(command, isName, source, end);
             if (source.KeepsPatientsApart)

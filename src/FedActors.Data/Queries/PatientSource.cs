@@ -47,6 +47,9 @@ public sealed record PatientSource(string Query, string Where)
     /// <summary>Time that the query may take.</summary>
     public TimeSpan TimeLimit { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>The rows themselves; null if the query gives them.</summary>
+    public DataFrame? Frame { get; init; }
+
     /// <summary>Texts for a report.</summary>
     public DataStory Story { get; init; } = DataStory.None;
 

@@ -40,7 +40,7 @@ public static class DictionarySection
         if (column.Type == ColumnType.Number)
             column = ReadNumber(entry, column);
         if (column.Type == ColumnType.Category)
-            column = column with { Values = [.. entry.Cells("values")] };
+            column = column with { Values = [.. entry.Cells("values")], Labels = [.. entry.Cells("labels")] };
         entry.Done();
         return column;
     }

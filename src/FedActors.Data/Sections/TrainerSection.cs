@@ -52,6 +52,7 @@ public static class TrainerSection
             Folder = folder,
             Files = files,
             Start = reader.FilePath("start", ""),
+            MadeUp = Path.Combine(folder, reader.Text("made-up", "made-up")),
             Approved = reader.Has("sha256") ? ReadVersions(reader) : null,
             Environment = ReadEnvironment(reader.Section("environment")),
             MemoryMegabytes = reader.Has("memory") ? (int)reader.Integer("memory", 64, 1 << 24) : null,

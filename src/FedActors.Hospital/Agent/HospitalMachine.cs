@@ -192,8 +192,8 @@ public sealed class HospitalMachine : StateMachine
         {
             if (judge is not null && Judge(judge, job.Name, job.IsAfterJob) is { } objection)
                 Leave(job, objection);
-            else if (judge?.GrantPermit(_book.FindJob(job.Name)!).Snapshot is { } rows && rows != job.Permit.Snapshot)
-                Leave(job, new Objection(DropReason.NeedsKeys, "The study has a new snapshot at this hospital."));
+            else if (judge?.GrantPermit(_book.FindJob(job.Name)!) is { } permit && !permit.IsSameAs(job.Permit))
+                Leave(job, new Objection(DropReason.NeedsKeys, "The study has a new snapshot or other people here."));
             else
                 job.Reconsider();
         }

@@ -101,8 +101,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             privacy = rules?.ForRound(site.Security.Key.Public);
             if (privacy is null)
                 return new Refused(task, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
-            if (!rules!.AllowsRepeats)
-                privacy = privacy with { JobDelta = task.Round.Run.Job.Privacy.Delta };
+            privacy = privacy with { RunsOnce = !rules!.AllowsRepeats };
         }
         if (task.AsksOnly)
             return CheckLedger(task, privacy);
@@ -297,8 +296,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     {
         var limit = ReadPrivacy()!.Policy.Lifetime;
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);
-        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} rounds of this "
-            + "job are left. All jobs together have spent epsilon {Spent} of {Limit}",
+        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} parts of this "
+            + "job's budget are left. All jobs together have spent epsilon {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.Left, grant.Terms.Releases, NumberText.Above(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));
     }

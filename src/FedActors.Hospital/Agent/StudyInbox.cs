@@ -25,9 +25,6 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     // Each request counts as at least this many characters, because it takes a file.
     private const int LeastSize = 16 << 10;
 
-    /// <summary>The most jobs of one study.</summary>
-    public const int MostJobs = 1000;
-
     // A hub that invents requests must not fill the memory or the log.
     private const int MostLogged = 1000;
 
@@ -64,9 +61,31 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                         "The rest of the study's budget or allowance is kept for an earlier job.",
                         JobFaults.ApprovalPending);
             }
+            if (book.FindStudy(request) is { } study && study.Newest.Hash == request && book.Damage is null)
+                answer = AddObstacle(answer, study) with { Use = study.WasApproved ? DescribeUse(study) : null };
             TellOfficer(book, answer);
             yield return answer;
         }
+    }
+
+    // The researchers should not wait for an officer who cannot approve.
+    private Answer AddObstacle(Answer answer, StudyEntry study)
+    {
+        if (answer.Verdict != Verdict.Pending || study.Approval is not null && study.Amendment is null)
+            return answer;
+        if (_studies.FindObstacle(study.Newest.Plan) is not { } fault)
+            return answer;
+        var obstacle = $"{fault.Code}: {fault.What} {fault.Fix}";
+        return answer with { Reason = $"The data officer cannot approve this yet. {obstacle}" };
+    }
+
+    private StudyUse DescribeUse(StudyEntry study)
+    {
+        var snapshot = new SignedSnapshot(site.Hospital, study.Snapshot).SignedBy(site.Security.Key, study.Newest);
+        var policy = (site.ReadPrivacy?.Invoke() ?? site.Privacy)?.Policy;
+        return new StudyUse(snapshot, study.CountJobsLeft(), policy?.ReviewsResults == true,
+            [.. study.Jobs.Where(study.IsOutdated).Select(job => job.Name)],
+            [.. study.Jobs.Where(job => job.AwaitsReview).Select(job => job.Name)]);
     }
 
     private void TellOfficer(StudyBook book, Answer answer)
@@ -93,10 +112,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 return null;
             StudyEvent? written = null;
             _studies.Book.Write(book => written = admit(book));
-            if (written is StudyEvent.StudyReceived { Study: var study })
-                log(new Effect.Log(Severity.Warning, "Study {Study} of {Person} waits for the data officer. Run "
-                    + "'fedactors study show {Again} --config NODE.conf'",
-                        [study.Plan.Name, study.Author, study.Plan.Name]));
+            if (written is StudyEvent.StudyReceived received)
+                Announce(received);
             return null;
         }
         catch (FaultException e)
@@ -107,6 +124,21 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                     [PeerText.Safe($"{e.Faults[0]}")]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
+    }
+
+    private void Announce(StudyEvent.StudyReceived received)
+    {
+        var (at, signed, _) = received;
+        var name = signed.Plan.Name;
+        var study = _studies.Book.Read().FindStudy(name)!;
+        if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
+            log(new Effect.Log(Severity.Warning, "Study {Study} of {Person} waits for the data officer. Run "
+                + "'fedactors study show {Again} --config NODE.conf'", [name, signed.Author, name]));
+        else
+            log(new Effect.Log(
+                Severity.Info, "Version {Version} of study {Study} needs no decision", [signed.Plan.Version, name]));
+        if (study.FindVerdict(at) == Verdict.Ended)
+            _studies.OnEnded();
     }
 
     private static Answer Explain(Digest request, Fault fault)
@@ -129,15 +161,18 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             return null;
         if (!study.IsGenuine(facts.Roster))
             throw DoubtSignature();
-        if (!study.Plan.Hospitals.Contains(site.Hospital))
+        var known = book.FindStudy(study.Plan.Name);
+        if (known is null && !study.Plan.Hospitals.Contains(site.Hospital))
             throw Refuse(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
-        if (book.FindStudy(study.Plan.Name) is not null)
-            throw Refuse(JobFaults.StudyNameTaken, "This hospital knows another study with this name.",
-                "Propose the study under another name.");
-        RequireRoom(book, study.Author);
+        if (known is not null
+            && StudyVersions.Check([.. known.Versions.Select(one => one.Study)], study, facts.Now) is { } misfit)
+            throw new FaultException(misfit);
+        if (known is null || !study.Plan.IsRetracted)
+            RequireRoom(book, study.Author);
         // Reading costs the most, so it comes last.
         _studies.Reader.ReadPlanned(study);
-        return new StudyEvent.StudyReceived(facts.Now, study) { Keys = MemberKey.List(study.Plan, facts.Roster) };
+        var keys = MemberKey.List(study.Plan, facts.Roster);
+        return new StudyEvent.StudyReceived(facts.Now, study, site.Hospital) { Keys = keys };
     }
 
     private StudyEvent.JobReceived? AdmitJob(StudyBook book, SignedJob job)
@@ -149,24 +184,29 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             return null;
         if (!job.IsGenuine(facts.Roster))
             throw DoubtSignature();
-        if (!study.Plan.People.Contains(job.Author))
+        var version = study.FindVersion(job.Study)!;
+        if (!version.Plan.People.Contains(job.Author) || !study.Newest.Plan.People.Contains(job.Author))
             throw Refuse(JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
-        var name = _studies.Reader.ReadJob(study.Signed, job.Job, "job").Job.Name;
+        if (job.Snapshots.Length > version.Plan.Hospitals.Length)
+            throw DoubtSignature();
+        var name = _studies.Reader.ReadJob(version, job.Job, "job").Job.Name;
         if (known is null && book.FindJob(name) is not null)
             throw Refuse(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");
         if (!study.WasApproved)
             RequireRoom(book, study.Signed.Author);
-        if (known is null && study.Jobs.Count >= MostJobs)
-            throw Refuse(JobFaults.JobBeyondStudy, $"The study has {MostJobs} jobs already.", "Propose a new study.");
+        if (known is null && study.Jobs.Count >= StudyRules.MostJobs)
+            throw Refuse(
+                JobFaults.JobBeyondStudy, $"The study has {StudyRules.MostJobs} jobs already.", "Propose a new study.");
         return new StudyEvent.JobReceived(facts.Now, name, job);
     }
 
     private static void RequireRoom(StudyBook book, string author)
     {
-        var unapproved = book.Studies.Where(study => study.Signed.Author == author && !study.WasApproved);
-        var texts = unapproved.SelectMany(
-            study => study.Jobs.Select(job => job.Signed.Job.Length).Append(study.Plan.Length));
+        var unapproved = book.Studies.Where(study => !study.WasApproved);
+        var versions = unapproved.SelectMany(study => study.Versions).Where(one => one.Study.Author == author);
+        var jobs = unapproved.Where(study => study.Signed.Author == author).SelectMany(study => study.Jobs);
+        var texts = versions.Select(one => one.Study.Plan.Length).Concat(jobs.Select(job => job.Signed.Job.Length));
         if (texts.Sum(length => (long)Math.Max(length, LeastSize)) >= MostUnapproved)
             throw Refuse(JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
     }

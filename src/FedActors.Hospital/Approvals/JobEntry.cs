@@ -16,6 +16,15 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Null if the job has not read a patient yet.</summary>
     public StudyEvent.JobBegun? Begun { get; init; }
 
+    /// <summary>The last result that the hospital has held for its officer; null if there is none.</summary>
+    public StudyEvent.ResultHeld? Held { get; init; }
+
+    /// <summary>The last result that the officer has accepted; null if there is none.</summary>
+    public StudyEvent.ResultAccepted? Accepted { get; init; }
+
+    /// <summary>Whether a result waits for the officer.</summary>
+    public bool AwaitsReview => Held is not null && Held.Result != Accepted?.Result && Decision?.IsApproved != false;
+
     /// <summary>Whether the job was done before the backup that this book comes from.</summary>
     public bool IsInBackup { get; init; }
 }

@@ -3,6 +3,7 @@ using FedActors.Core.Privacy;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
 
@@ -27,7 +28,7 @@ public sealed record StudyBook
     private ImmutableSortedDictionary<string, StudyEntry> ByName { get; init; } =
         ImmutableSortedDictionary.Create<string, StudyEntry>(StringComparer.Ordinal);
 
-    // The name of each study and of each job.
+    // The name of each version of a study, and of each job.
     private ImmutableDictionary<Digest, string> Names { get; init; } = [];
 
     public StudyEntry? FindStudy(string name) => ByName.GetValueOrDefault(name);
@@ -56,14 +57,17 @@ public sealed record StudyBook
     /// <exception cref="InvalidOperationException">The book cannot follow this event.</exception>
     public StudyBook Apply(StudyEvent @event) => @event switch
     {
-        StudyEvent.StudyReceived e when FindStudy(e.Study.Plan.Name) is null => Add(e),
+        StudyEvent.StudyReceived e when IsNewer(e.Study.Plan) => Add(e),
         StudyEvent.JobReceived e when FindJob(e.Name) is { } job && job.Hash == e.Job.Hash =>
             Replace(job, job with { Signed = e.Job }),
         StudyEvent.JobReceived e when FindJob(e.Name) is null && FindStudy(e.Job.Study) is { } study =>
             Add(study, new JobEntry(e.Name, e.Job, e.At)),
         StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => Put(study.Approve(e)),
-        StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study =>
-            Put(study with { Decisions = study.Decisions.Add(e) }),
+        StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => Put(study.Refuse(e)),
+        StudyEvent.AmendmentRefused e when FindStudy(e.Study) is { } study =>
+            Put(study with { RefusedAmendments = study.RefusedAmendments.Add(e) }),
+        StudyEvent.ResultHeld e when FindJob(e.Job) is { } job => Replace(job, job with { Held = e }),
+        StudyEvent.ResultAccepted e when FindJob(e.Job) is { } job => Replace(job, job with { Accepted = e }),
         StudyEvent.SnapshotDeleted e when FindStudy(e.Study) is { } study =>
             Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
@@ -82,10 +86,13 @@ public sealed record StudyBook
 
     private StudyBook Put(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
 
+    private bool IsNewer(StudyPlan plan) => plan.Version > (FindStudy(plan.Name)?.Newest.Plan.Version ?? 0);
+
     private StudyBook Add(StudyEvent.StudyReceived received)
     {
-        var study = new StudyEntry(received.Study, received.At) { Keys = received.Keys };
-        return Put(study) with { Names = Names.Add(study.Signed.Hash, study.Plan.Name) };
+        var name = received.Study.Plan.Name;
+        var study = FindStudy(name) ?? new StudyEntry(received.Study, received.At, received.Hospital);
+        return Put(study.Receive(received)) with { Names = Names.Add(received.Study.Hash, name) };
     }
 
     private StudyBook Add(StudyEntry study, JobEntry job) =>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
@@ -6,11 +7,30 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Approvals;
 
 /// <summary>A study as one hospital knows it.</summary>
-public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
+/// <param name="Signed">The version in force: the approved one, or a narrower one that has followed it. Without an
+/// approval, the newest one.</param>
+/// <param name="ReceivedAt">When the first version arrived.</param>
+/// <param name="Hospital">This hospital.</param>
+public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, HospitalId Hospital)
 {
     public StudyPlan Plan => Signed.Plan;
 
-    /// <summary>The officer's decisions, oldest first. The last one counts.</summary>
+    /// <summary>The arrival of each version, oldest first.</summary>
+    public ImmutableList<StudyEvent.StudyReceived> Versions { get; private init; } = [];
+
+    public SignedStudy Newest => Versions[^1].Study;
+
+    /// <summary>The newest version of an approved study, while it waits for the officer; else null.</summary>
+    public SignedStudy? Amendment => Newest == Signed || RefusedAmendment is not null ? null : Newest;
+
+    /// <summary>Null unless the officer has refused the newest version, and an earlier one stays in force.</summary>
+    public StudyEvent.AmendmentRefused? RefusedAmendment =>
+        Newest == Signed ? null : RefusedAmendments.Find(refusal => refusal.Version == Newest.Plan.Version);
+
+    public ImmutableList<StudyEvent.AmendmentRefused> RefusedAmendments { get; init; } = [];
+
+    /// <summary>The officer's decisions about the whole study, oldest first. The last one counts. A restore, and a
+    /// version that voids the last decision, are among them.</summary>
     public ImmutableList<StudyEvent> Decisions { get; init; } = [];
 
     /// <summary>In the order of their arrival.</summary>
@@ -26,34 +46,113 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
     /// <summary>Null unless the last decision is an approval.</summary>
     public StudyEvent.StudyApproved? Approval => Decisions.LastOrDefault() as StudyEvent.StudyApproved;
 
-    public bool WasApproved => Decisions.Exists(decision => decision is StudyEvent.StudyApproved);
+    /// <summary>Oldest first.</summary>
+    public IEnumerable<StudyEvent.StudyApproved> Approvals => Decisions.OfType<StudyEvent.StudyApproved>();
 
-    /// <summary>The keys of the last approval. Before the first approval, the keys at the study's arrival.</summary>
-    public ImmutableArray<MemberKey> Keys { get; init; } = [];
+    public bool WasApproved => Approvals.Any();
+
+    /// <summary>The data of the last approval.</summary>
+    public SnapshotName Snapshot
+    {
+        get
+        {
+            if (Approvals.LastOrDefault() is not { Number: var number })
+                return SnapshotName.None;
+            var first = Approvals.First(approval => approval.Number == number);
+            return new SnapshotName(number, DateOnly.FromDateTime(first.At.UtcDateTime));
+        }
+    }
+
+    /// <summary>The keys of the last approval. A member that no approval has named has the key of its arrival.
+    /// </summary>
+    public ImmutableArray<MemberKey> Keys { get; private init; } = [];
+
+    /// <summary>The people who may read results: those of both the version in force and the newest one.</summary>
+    public ImmutableArray<string> Readers => [.. Plan.People.Intersect(Newest.Plan.People)];
+
+    /// <summary>Whether the newest version has removed this hospital.</summary>
+    public bool IsLeftOut => !Newest.Plan.Hospitals.Contains(Hospital);
+
+    public SignedStudy? FindVersion(Digest hash) => Versions.Find(version => version.Study.Hash == hash)?.Study;
 
     /// <summary>The keys of the study's people and hospitals that the officer has not accepted yet. An approved study
     /// waits while there is such a key, but it keeps its snapshot.</summary>
     public ImmutableArray<MemberKey> ListNewKeys(Roster roster) => [.. MemberKey.List(Plan, roster).Except(Keys)];
 
-    /// <summary>What the decisions and the date say. See also <see cref="ListNewKeys"/>.</summary>
+    /// <summary>What the decisions and the date say. See also <see cref="ListNewKeys"/> and <see cref="Amendment"/>.
+    /// </summary>
     public Verdict FindVerdict(DateTimeOffset now)
     {
+        if (Newest.Plan.IsRetracted || IsLeftOut)
+            return Verdict.Ended;
         if (Decisions.LastOrDefault() is StudyEvent.StudyRefused)
             return WasApproved ? Verdict.Withdrawn : Verdict.Refused;
-        if (Plan.HasEnded(now))
+        if (Plan.HasEnded(now) || Newest.Plan.HasEnded(now))
             return Verdict.Ended;
         return Approval is null ? Verdict.Pending : Verdict.Approved;
     }
 
+    /// <summary>Why the verdict is <see cref="Verdict.Ended"/>, in a sentence.</summary>
+    public string DescribeEnd()
+    {
+        if (IsLeftOut)
+            return $"Version {Newest.Plan.Version} of the study does not name this hospital.";
+        return (Newest.Plan.IsRetracted || Newest.Plan.Ends < Plan.Ends ? Newest.Plan : Plan).DescribeEnd();
+    }
+
+    /// <summary>Reads a job within the version that it names.</summary>
+    /// <inheritdoc cref="StudyReader.ReadJob" path="/exception"/>
+    public StudyJob Read(JobEntry job, StudyReader reader) =>
+        reader.ReadJob(FindVersion(job.Signed.Study)!, job.Signed.Job, job.Name);
+
+    /// <summary>The jobs with noise that have begun.</summary>
+    public IEnumerable<StudyJob> ListNoisyJobs(StudyReader reader) =>
+        Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise).Select(job => Read(job, reader));
+
+    /// <summary>The exploring jobs that have begun, in all versions.</summary>
+    public int CountExplored() => Jobs.Count(job => job.Begun is { IsAllowance: true });
+
+    /// <summary>The exploring jobs that could still begin without a decision.</summary>
+    public int CountJobsLeft() => Approval is { StopsExploring: false } && !IsRestored
+        ? Math.Max(0, Math.Min(Plan.Explore.Jobs, Newest.Plan.Explore.Jobs) - CountExplored())
+        : 0;
+
+    /// <summary>Whether the job has read patients that the hospital has since replaced.</summary>
+    public bool IsOutdated(JobEntry job) => job.Begun is { } begun
+        && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
+
     /// <summary>Whether the job waits for the officer only because the study is restored.</summary>
     public bool NeedsNewApproval(JobEntry job) => IsRestored && job is { Decision: null, IsInBackup: false };
 
-    internal StudyEntry Approve(StudyEvent.StudyApproved approval) => this with
+    /// <summary>The snapshots that no job may use any more.</summary>
+    /// <param name="confirmed">See <see cref="Agent.ClockRecord.FindConfirmedTime"/>.</param>
+    public ImmutableHashSet<Digest> ListUnusedSnapshots(DateTimeOffset confirmed) =>
+        FindVerdict(confirmed) == Verdict.Approved ? Snapshots.Remove(Approval!.Snapshot) : Snapshots;
+
+    /// <summary>The study with one more version.</summary>
+    internal StudyEntry Receive(StudyEvent.StudyReceived received)
     {
+        var keys = Keys.UnionBy(received.Keys, key => key.Name);
+        var next = this with { Versions = Versions.Add(received), Keys = [.. keys] };
+
+        // A changed study deserves a new look. A hospital that returns to a study needs a new snapshot.
+        var wasRefused = !WasApproved && Decisions.LastOrDefault() is StudyEvent.StudyRefused;
+        if (wasRefused || next.IsLeftOut && Approval is not null)
+            next = next with { Decisions = Decisions.Add(received) };
+        return next.Advance();
+    }
+
+    internal StudyEntry Approve(StudyEvent.StudyApproved approval) => (this with
+    {
+        Signed = Versions.Find(version => version.Study.Plan.Version == approval.Version)?.Study
+            ?? throw new InvalidOperationException("The approval names an unknown version."),
         Decisions = Decisions.Add(approval),
         Snapshots = Snapshots.Add(approval.Snapshot),
         Keys = approval.Keys,
-    };
+    }).Advance();
+
+    internal StudyEntry Refuse(StudyEvent.StudyRefused refusal) =>
+        (this with { Decisions = Decisions.Add(refusal) }).Advance();
 
     /// <summary>The study without its approvals. Refusals stay.</summary>
     internal StudyEntry Restore(StudyEvent.Restored restore)
@@ -64,11 +163,21 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt)
             IsInBackup = restore.FinishedJobs.Contains(job.Name),
         });
         var decisions = Approval is null ? Decisions : Decisions.Add(restore);
-        return this with { IsRestored = true, Jobs = jobs, Decisions = decisions };
+        return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).Advance();
     }
 
-    /// <summary>The snapshots that no job may use any more.</summary>
-    /// <param name="confirmed">See <see cref="Agent.ClockRecord.FindConfirmedTime"/>.</param>
-    public ImmutableHashSet<Digest> ListUnusedSnapshots(DateTimeOffset confirmed) =>
-        FindVerdict(confirmed) == Verdict.Approved ? Snapshots.Remove(Approval!.Snapshot) : Snapshots;
+    // Puts the newest version in force, unless it needs a decision.
+    private StudyEntry Advance() =>
+        Approval is null || NeedsNoDecision(Newest.Plan) ? this with { Signed = Newest } : this;
+
+    // The totals with and without a hospital reveal that hospital's own.
+    private bool NeedsNoDecision(StudyPlan next)
+    {
+        if (next.IsRetracted)
+            return true;
+        if (!StudyVersions.IsNarrower(next, Plan) || next.Hospitals.Except(Plan.Hospitals).Any())
+            return false;
+        return next.Hospitals.Length == Plan.Hospitals.Length
+            || !IsRestored && Jobs.TrueForAll(job => job.Begun is null);
+    }
 }

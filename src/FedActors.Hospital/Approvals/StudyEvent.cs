@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
@@ -9,8 +8,9 @@ namespace FedActors.Hospital.Approvals;
 /// officer writes the decisions. No message of the hub can write a decision.</summary>
 public abstract record StudyEvent(DateTimeOffset At)
 {
-    /// <summary>A researcher's signature is checked, and the study waits for the officer.</summary>
-    public sealed record StudyReceived(DateTimeOffset At, SignedStudy Study) : StudyEvent(At)
+    /// <summary>A study or its next version has arrived, and the researcher's signature is checked.</summary>
+    /// <param name="Hospital">This hospital.</param>
+    public sealed record StudyReceived(DateTimeOffset At, SignedStudy Study, HospitalId Hospital) : StudyEvent(At)
     {
         /// <summary>The keys of the study's people and hospitals at this time.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
@@ -20,13 +20,22 @@ public abstract record StudyEvent(DateTimeOffset At)
     /// <param name="Name">STUDY.JOB.</param>
     public sealed record JobReceived(DateTimeOffset At, string Name, SignedJob Job) : StudyEvent(At);
 
-    /// <summary>The officer approves a study, or gives an approved study a new snapshot.</summary>
+    /// <summary>The officer approves a study, an amendment or new keys, or gives an approved study a new snapshot.
+    ///</summary>
     /// <param name="Patients">The patients in the snapshot.</param>
-    /// <param name="UnplannedJobs">How many unplanned jobs without noise may run without a further decision.</param>
-    public sealed record StudyApproved(
-        DateTimeOffset At, string Study, string Officer, Digest Snapshot, int Patients, int UnplannedJobs)
+    public sealed record StudyApproved(DateTimeOffset At, string Study, string Officer, Digest Snapshot, int Patients)
         : StudyEvent(At)
     {
+        /// <inheritdoc cref="StudyPlan.Version"/>
+        public int Version { get; init; } = 1;
+
+        /// <summary>As <see cref="SnapshotName.Number"/>. A snapshot that only gains columns keeps its number.
+        /// </summary>
+        public int Number { get; init; } = 1;
+
+        /// <summary>Whether exploring waits for the next approval, because a renewal has changed the patients.
+        /// </summary>
+        public bool StopsExploring { get; init; }
         /// <summary>The warnings that the officer has accepted.</summary>
         public string Warnings { get; init; } = "";
 
@@ -45,6 +54,19 @@ public abstract record StudyEvent(DateTimeOffset At)
     /// <param name="Reason">The researchers read it.</param>
     public sealed record StudyRefused(DateTimeOffset At, string Study, string Officer, string Reason) : StudyEvent(At);
 
+    /// <summary>The officer refuses a version of an approved study. The version in force stays approved.</summary>
+    /// <param name="Reason">The researchers read it.</param>
+    public sealed record AmendmentRefused(DateTimeOffset At, string Study, int Version, string Officer, string Reason)
+        : StudyEvent(At);
+
+    /// <summary>The hospital has computed a result, and holds its signature until the officer has seen it.</summary>
+    /// <param name="Result">As <see cref="ResultClaim.Result"/>.</param>
+    public sealed record ResultHeld(DateTimeOffset At, string Job, Digest Result) : StudyEvent(At);
+
+    /// <summary>The officer has seen this result, and lets the hospital sign it.</summary>
+    /// <inheritdoc cref="ResultHeld" path="/param"/>
+    public sealed record ResultAccepted(DateTimeOffset At, string Job, Digest Result, string Officer) : StudyEvent(At);
+
     /// <summary>The officer approves or refuses one job.</summary>
     public sealed record JobDecided(DateTimeOffset At, string Job, string Officer, bool IsApproved, string Reason)
         : StudyEvent(At);
@@ -53,11 +75,17 @@ public abstract record StudyEvent(DateTimeOffset At)
     /// From now on, it has only this plan and these rows.
     /// </summary>
     /// <param name="Plan">The hash of the plan as the hub has completed it.</param>
-    /// <param name="Cost">What the job takes from the study's budget, beyond the planned jobs.</param>
-    /// <param name="IsAllowance">Whether it is one of <see cref="StudyApproved.UnplannedJobs"/>.</param>
-    public sealed record JobBegun(
-        DateTimeOffset At, string Job, Digest Plan, Digest Snapshot, PrivacyBudget Cost, bool IsAllowance)
-        : StudyEvent(At);
+    public sealed record JobBegun(DateTimeOffset At, string Job, Digest Plan, Digest Snapshot) : StudyEvent(At)
+    {
+        /// <summary>Whether it is a run of a planned job.</summary>
+        public bool IsPlanned { get; init; }
+
+        /// <summary>Whether it is one of the study's <see cref="Exploration.Jobs"/>.</summary>
+        public bool IsAllowance { get; init; }
+
+        /// <inheritdoc cref="JobStanding.Renewals"/>
+        public long Renewals { get; init; }
+    }
 
     /// <summary>The rows are deleted, and the record of releases says so.</summary>
     public sealed record SnapshotDeleted(DateTimeOffset At, string Study, Digest Snapshot) : StudyEvent(At);

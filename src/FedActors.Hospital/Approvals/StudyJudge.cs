@@ -13,8 +13,8 @@ namespace FedActors.Hospital.Approvals;
 
 /// <summary>
 /// Decides whether a hospital answers a job: invariant 10. A researcher who is a member now has signed the job. The job
-/// lies within a study that the officer has approved. And it was planned, or it is an allowed amendment. The judge sees
-/// no patient, so its answers may leave the hospital. The policy and the ledger then check each round as well.
+/// lies within a study that the officer has approved. And <see cref="JobStanding"/> finds nothing against it. The judge
+/// sees no patient, so its answers may leave the hospital. The policy and the ledger then check each round as well.
 /// </summary>
 public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts site)
 {
@@ -27,7 +27,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return new Answer(request, Verdict.Pending,
                 "This hospital cannot read its decisions, so it releases nothing.", HospitalFaults.StudyBookUnusable);
         if (book.FindStudy(request) is { } study)
-            return JudgeStudy(study) with { Readers = ListReaders(study), NeedsAll = DemandsAll };
+            return JudgeVersion(study, study.FindVersion(request)!);
         // The hub may have the same job with the signature of a newer key.
         if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
             return JudgeJob(job);
@@ -49,46 +49,69 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     /// <summary>Whether the people of a job's study may get its result. This does not need the job's author.</summary>
     public Answer JudgeRelease(string name)
     {
-        var answer = Judge(book.FindJob(name)?.Signed.Study ?? default);
-        return answer.Verdict == Verdict.Approved ? JudgePolicyFile(book.FindJob(name)!) ?? answer : answer;
+        if (book.Damage is not null || book.FindJob(name) is not { } job)
+            return Judge(default);
+        var answer = JudgeStudy(book.GetStudy(job));
+        return answer.Verdict == Verdict.Approved ? JudgePolicyFile(job) ?? answer : answer;
     }
 
     /// <summary>The permit of a job that <see cref="Judge(Digest)"/> has approved.</summary>
     public Permit GrantPermit(JobEntry job)
     {
         var study = book.GetStudy(job);
-        return new Permit(study.Signed, job.Signed, study.Approval!.Snapshot);
+        return new Permit(study.FindVersion(job.Signed.Study)!, job.Signed, study.Approval!.Snapshot)
+        {
+            SnapshotName = study.Snapshot,
+            Readers = study.Readers,
+        };
     }
 
     /// <summary>The event that begins an approved job.</summary>
     /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
     public StudyEvent.JobBegun Begin(JobEntry job, Digest plan)
     {
-        var begun = new StudyEvent.JobBegun(
-            site.Now, job.Name, plan, GrantPermit(job).Snapshot, Cost: default, IsAllowance: false);
-        return FindAmendment(job) is { } amendment
-            ? begun with { Cost = Read(job).Cost, IsAllowance = amendment.UsesAllowance }
-            : begun;
+        var standing = FindStanding(job);
+        return new StudyEvent.JobBegun(site.Now, job.Name, plan, GrantPermit(job).Snapshot)
+        {
+            IsPlanned = standing.IsPlanned,
+            IsAllowance = standing.UsesAllowance,
+            Renewals = standing.Renewals,
+        };
     }
 
-    // Null if the study has planned the job.
-    private Amendment? FindAmendment(JobEntry job)
-    {
-        var study = book.GetStudy(job);
-        var read = Read(job);
-        var wasShown = study.Approval?.UnknownJobs.Contains(read.Job.ShortName) != true;
-        if (wasShown && reader.ReadPlanned(study.Signed).Contains(read))
-            return null;
-        return new Amendment(reader, study, job);
-    }
+    private JobStanding FindStanding(JobEntry job) => new(reader, book.GetStudy(job), job, site.Roster);
 
-    private StudyJob Read(JobEntry job) => reader.ReadJob(book.GetStudy(job).Signed, job.Signed.Job, job.Name);
+    private StudyJob Read(JobEntry job) => book.GetStudy(job).Read(job, reader);
 
     private static ImmutableArray<Digest> ListReaders(StudyEntry study)
     {
         if (!study.WasApproved)
             return [];
-        return [.. study.Keys.Where(key => study.Plan.People.Contains(key.Name)).Select(key => key.Key)];
+        return [.. study.Keys.Where(key => study.Readers.Contains(key.Name)).Select(key => key.Key)];
+    }
+
+    // A version beyond the one in force has its own answer.
+    private Answer JudgeVersion(StudyEntry study, SignedStudy version)
+    {
+        var answer = JudgeStudy(study);
+        var needsAll = DemandsAll && !answer.IsFinal;
+        answer = answer with { Request = version.Hash, Readers = ListReaders(study), NeedsAll = needsAll };
+        if (answer.Verdict != Verdict.Approved || version.Plan.Version <= study.Plan.Version)
+            return answer;
+        var stays = $"Version {study.Plan.Version} stays approved.";
+        return study.RefusedAmendment is { Reason: var reason }
+            ? answer with
+            {
+                Verdict = Verdict.Refused,
+                Reason = $"The data officer has refused the amendment. {stays} {reason}",
+                Number = StudyFaults.ApprovalRefused,
+            }
+            : answer with
+            {
+                Verdict = Verdict.Pending,
+                Reason = $"The amendment waits for the data officer. {stays}",
+                Number = JobFaults.ApprovalPending,
+            };
     }
 
     private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
@@ -104,7 +127,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
                 $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
                 JobFaults.ApprovalPending),
             Verdict.Approved => new Answer(hash, verdict),
-            Verdict.Pending when study.WasApproved => new Answer(hash, verdict,
+            Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored => new Answer(hash, verdict,
                 "This hospital was restored from a backup. Its data officer must approve the study again.",
                 JobFaults.ApprovalPending),
             Verdict.Pending =>
@@ -114,7 +137,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
                     hash, verdict, $"The data officer has refused the study. {reason}", StudyFaults.ApprovalRefused),
             Verdict.Withdrawn =>
                 new Answer(hash, verdict, $"The hospital has left the study. {reason}", StudyFaults.ApprovalRefused),
-            _ => new Answer(hash, verdict, $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", StudyFaults.StudyEnded),
+            _ => new Answer(hash, verdict, study.DescribeEnd(), StudyFaults.StudyEnded),
         };
     }
 
@@ -125,16 +148,16 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return unapproved with { Request = job.Hash };
         if (job.Decision is { IsApproved: false } refusal)
             return Refuse(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
-        if (job.Begun is { } begun && begun.Snapshot != study.Approval!.Snapshot)
+        if (study.IsOutdated(job))
             return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
-                + "replaced. A job of another name gets the new ones.");
+                + "replaced. Run a planned job again, and give any other job a new name.");
         if (JudgeRestore(job, study) is { } doubt)
             return doubt;
         if (JudgePolicyFile(job) is { } unusable)
             return unusable;
         try
         {
-            return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeAmendment(job, study)
+            return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study)
                 ?? new Answer(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
@@ -194,18 +217,26 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return null;
     }
 
-    private Answer? JudgeAmendment(JobEntry job, StudyEntry study)
+    private Answer? JudgeStanding(JobEntry job, StudyEntry study)
     {
-        if (job.Begun is not null || FindAmendment(job) is not { } amendment)
+        var standing = FindStanding(job);
+        var excess = standing.FindExcess();
+        var objection = excess is null ? standing.FindObjection() : null;
+        var fitsBudget = excess is not null || standing.FitsBudget();
+        if (excess is null && objection is null && fitsBudget)
             return null;
-        if (!amendment.FitsBudget)
+        if (standing.AwaitsAmendment)
+            return Wait(job, JobFaults.ApprovalPending,
+                $"The job waits until the data officer has approved version {study.Newest.Plan.Version} of the study.");
+        if (excess is not null)
+            return Refuse(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
+        if (!fitsBudget)
             return Refuse(job, JobFaults.StudyBudgetSpent,
-                $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
-        if (!amendment.NeedsDecision)
-            return null;
-        var concern = amendment.Concern is null ? "" : $", and it {amendment.Concern}";
-        return Wait(job, JobFaults.ApprovalPending,
-            $"The study has not planned this job{concern}, so it waits for the data officer.");
+                $"With its planned and earlier jobs, the study would exceed its budget of {study.Newest.Plan.Budget}.");
+        var refusal = study.RefusedAmendment is { } refused
+            ? $" The data officer has refused version {refused.Version}. {refused.Reason}"
+            : "";
+        return Wait(job, JobFaults.ApprovalPending, objection + refusal);
     }
 
     private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>

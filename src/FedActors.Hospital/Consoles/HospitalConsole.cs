@@ -62,6 +62,16 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
             UseFirstFile(visit).Refuse(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
+        study.MapPost("/refuse-amendment", (Visit visit, string study) =>
+        {
+            UseFirstFile(visit).RefuseAmendment(study, visit.ReadReason());
+            return visit.GoTo($"studies/{study}");
+        });
+        study.MapPost("/jobs/{job}/release", (Visit visit, string study, string job) =>
+        {
+            UsePage(visit).Release(study, job);
+            return visit.GoTo($"studies/{study}");
+        });
         study.MapPost("/jobs/{job}/approve", ApproveJob);
         study.MapPost("/jobs/{job}/refuse", (Visit visit, string study, string job) =>
         {
@@ -90,7 +100,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     private IResult Approve(Visit visit, string study)
     {
-        UsePage(visit).Approve(study, ReadUnplanned(visit), AcceptsDifference(visit));
+        UsePage(visit).Approve(study, AcceptsDifference(visit));
         return visit.GoTo($"studies/{study}");
     }
 
@@ -127,14 +137,6 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     private static bool AcceptsDifference(Visit visit) => visit.Read("accept-difference") == "on";
 
-    private static int? ReadUnplanned(Visit visit) => visit.Read("unplanned-jobs") switch
-    {
-        "" => null,
-        var text when int.TryParse(text, out var jobs) && jobs >= 0 => jobs,
-        _ => throw new FaultException(new Fault(
-            InputFaults.Usage, "The number of unplanned jobs is not valid.", "", "Go back, and write 0 or more.")),
-    };
-
     private ReleaseFile Releases => field ??= new(Started.Data, clock);
 
     private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
@@ -157,7 +159,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowStudy(Visit visit, string study) =>
-        visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results.Holds, HasFindings));
+        visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results, HasFindings));
 
     private bool HasFindings(string job) => Snapshots.ListFindings(job).Count > 0;
 
@@ -168,8 +170,10 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var name = $"{study}.{job}";
         var result = _results.Find(name);
         var test = Snapshots.FindTest(name);
-        var asked = review.Reader.ReadJob(review.Study.Signed, review.FindJob(job), name);
-        var model = new JobPage.Model(review, asked, text, result, test, Snapshots.ListFindings(name));
+        var model = new JobPage.Model(review, review.Read(job), text, result, test, Snapshots.ListFindings(name))
+        {
+            Failure = _results.FindFailure(name),
+        };
         return visit.Show<JobPage>($"Job {job}", model);
     }
 

@@ -50,6 +50,10 @@ public sealed class DataOfficer
     /// approval needs it if a member has a new key.</summary>
     public string? SeenKeys { get; init; }
 
+    /// <summary>The version that the officer has read; null if she has not said it. An approval is refused if another
+    /// one waits.</summary>
+    public int? SeenVersion { get; init; }
+
     /// <summary>Receives one sentence for each deletion.</summary>
     public Action<string> Log { get; init; } = _ => { };
 
@@ -75,16 +79,20 @@ public sealed class DataOfficer
         return Describe(book, Find(book, name), ReadRoster());
     }
 
-    /// <summary>Everything about one study. If it is not approved, this runs the dataset's query.</summary>
+    /// <summary>Everything about one study. If an approval would take a snapshot, this runs the dataset's query.
+    /// </summary>
     /// <exception cref="FaultException">FA-8101: no such study has arrived.</exception>
     public StudyReview Review(string name)
     {
         var review = Glance(name);
-        if (review.HasApproval || review.Verdict == Verdict.Ended)
-            return review;
         try
         {
-            return review with { Candidate = SnapshotCandidate.Take(_node, review.Book, review.Study, _snapshots) };
+            if (review.Amendment is { } amendment)
+                SnapshotCandidate.RequireColumns(_node, amendment.Plan);
+            if (review.Verdict == Verdict.Ended || !NeedsSnapshot(review))
+                return review;
+            var candidate = SnapshotCandidate.Take(_node, review.Book, review.Study, review.Asked.Plan, _snapshots);
+            return review with { Candidate = candidate };
         }
         catch (FaultException e)
         {
@@ -92,38 +100,76 @@ public sealed class DataOfficer
         }
     }
 
-    /// <summary>Approves a study for the keys that its members have now, and takes its snapshot. An approved study
-    /// keeps its snapshot.</summary>
-    /// <param name="unplannedJobs">How many unplanned jobs without noise may run unasked.
-    /// Null: as many as so far.</param>
+    /// <summary>Approves a study or its amendment, for the keys that its members have now. It also allows exploring
+    /// again. An approved study keeps its snapshot, unless the amendment adds a column.</summary>
     /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few
     /// patients.</param>
     /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
     /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
     /// FA-8121: the officer has not seen a new key. FA-20nn: the dataset gives no snapshot.</exception>
-    public StudyReview Approve(string name, int? unplannedJobs = null, bool acceptsDifference = false)
+    public StudyReview Approve(string name, bool acceptsDifference = false)
     {
         var review = Glance(name);
-        var study = review.Study;
+        var plan = review.Asked.Plan;
+        if (SeenVersion is { } seen && seen != plan.Version)
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
+                $"Nothing was changed. You have named version {seen}, but version {plan.Version} is to be decided.",
+                name,
+                "Run 'study show', and decide again."));
         var keys = AcceptKeys(review);
-        if (!review.HasApproval)
-            return TakeSnapshot(study, keys, unplannedJobs, acceptsDifference);
+        if (NeedsSnapshot(review))
+            return TakeSnapshot(review, plan, keys, acceptsDifference, isRenewal: false);
+        if (review.Amendment is not null)
+            SnapshotCandidate.RequireColumns(_node, plan);
         RequireSeen(review);
-        var approval = study.Approval!;
-        var allowed = unplannedJobs ?? approval.UnplannedJobs;
-        if (allowed != approval.UnplannedJobs || !review.NewKeys.IsEmpty)
-            Decide(study, () => approval with { At = Now, Officer = _officer, UnplannedJobs = allowed, Keys = keys });
+        if (review.MayApprove)
+            Decide(review.Study, () => review.Study.Approval! with
+            {
+                At = Now,
+                Officer = _officer,
+                Version = plan.Version,
+                StopsExploring = false,
+                Warnings = "",
+                Keys = keys,
+                UnknownJobs = ListUnshownJobs(review.Study, review.Asked),
+            });
         return Review(name);
     }
 
-    /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end, and so does
-    /// the allowance of unplanned jobs.</summary>
+    /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end, and exploring
+    /// stops until the next approval.</summary>
     /// <inheritdoc cref="Approve" path="/param|/returns|/exception"/>
     public StudyReview Renew(string name, bool acceptsDifference = false)
     {
         var study = RequireApproved(name);
         RequireSeen(Glance(name));
-        return TakeSnapshot(study, study.Keys, unplannedJobs: null, acceptsDifference);
+        return TakeSnapshot(Glance(name), study.Plan, study.Keys, acceptsDifference, isRenewal: true);
+    }
+
+    /// <summary>Refuses the amendment that waits. The version in force stays approved.</summary>
+    /// <param name="reason">The researchers read it.</param>
+    /// <returns>Whether an amendment has waited, or was refused already.</returns>
+    public bool RefuseAmendment(string name, string reason)
+    {
+        _book.Write(book => Find(book, name) is { Approval: not null, Amendment.Plan.Version: var version }
+            ? new StudyEvent.AmendmentRefused(Now, name, version, _officer, reason)
+            : null);
+        return Find(_book.Read(), name).RefusedAmendment is not null;
+    }
+
+    /// <summary>Lets the hospital sign the result that it holds for its officer.</summary>
+    /// <exception cref="FaultException">FA-8114: no result of this job waits, or its copy is not the held one.
+    /// </exception>
+    public void Release(string name, string job)
+    {
+        var review = Glance(name);
+        var entry = review.Held.FirstOrDefault(held => held.Name == $"{name}.{job}");
+        if (entry?.Held is not { Result: var result } || new KeptResults(_node.Data).Identify(entry.Name) != result)
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
+                $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
+                "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));
+        RequireSeen(review, entry);
+        _book.Write(_ => new StudyEvent.ResultAccepted(Now, entry.Name, result, _officer));
     }
 
     /// <summary>
@@ -241,6 +287,7 @@ public sealed class DataOfficer
         var reason = study.FindVerdict(confirmed) switch
         {
             Verdict.Approved => "The study has a newer snapshot.",
+            Verdict.Ended when study.Newest.Plan.IsRetracted || study.IsLeftOut => study.DescribeEnd(),
             Verdict.Ended => "The study has ended.",
             Verdict.Pending => "The node was restored from a backup, which holds no snapshots.",
             _ => "The hospital has left the study.",
@@ -251,16 +298,20 @@ public sealed class DataOfficer
         return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot);
     }
 
+    private static bool NeedsSnapshot(StudyReview review) =>
+        !review.HasApproval || !review.Asked.Plan.Columns.All(review.Plan.Covers);
+
     private StudyReview TakeSnapshot(
-        StudyEntry study, ImmutableArray<MemberKey> keys, int? unplannedJobs, bool acceptsDifference)
+        StudyReview review, StudyPlan plan, ImmutableArray<MemberKey> keys, bool acceptsDifference, bool isRenewal)
     {
-        var name = study.Plan.Name;
-        if (study.Plan.HasEnded(Now))
-            throw new FaultException(new Fault(StudyFaults.StudyEnded,
-                $"The study ended on {study.Plan.Ends:yyyy-MM-dd}.", name, "The researchers can propose a new one."));
-        var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, _snapshots);
-        // Only the page of a study that is not approved shows the warnings about today's patients.
-        if (study.Approval is null)
+        var study = review.Study;
+        var name = plan.Name;
+        if (plan.HasEnded(Now) || study.FindVerdict(Now) == Verdict.Ended)
+            throw new FaultException(new Fault(
+                StudyFaults.StudyEnded, study.DescribeEnd(), name, "The researchers can propose a new one."));
+        var candidate = SnapshotCandidate.Take(_node, _book.ReadOrThrow(), study, plan, _snapshots);
+        // Only the approval page shows the warnings about today's patients.
+        if (!isRenewal)
             RequireSeen(Glance(name) with { Candidate = candidate });
         if (!acceptsDifference && !candidate.Objections.IsEmpty)
             throw new FaultException(new Fault(HospitalFaults.SnapshotsDiffer,
@@ -268,28 +319,30 @@ public sealed class DataOfficer
                 "Check the data, or wait until more patients differ. If you accept the risk, "
                     + "repeat the command with --accept-difference."));
         using var draft = Write(candidate.Snapshot);
-        // The same job on other patients reveals the difference. So an allowance holds for one snapshot.
-        var keptAllowance = study.Approval?.Snapshot == draft.Hash ? study.Approval.UnplannedJobs : 0;
+        var approval = new StudyEvent.StudyApproved(Now, name, _officer, draft.Hash, candidate.Snapshot.Patients)
+        {
+            Version = plan.Version,
+            Number = Math.Max(1, study.Snapshot.Number + (candidate.IsRenewal ? 1 : 0)),
+            // The same job on other patients reveals the difference.
+            StopsExploring = isRenewal && (candidate.IsRenewal || study.Approval!.StopsExploring),
+            Warnings = string.Join(' ', candidate.Warnings),
+            OptOuts = candidate.OptOuts.Hash,
+            Keys = keys,
+            UnknownJobs = ListUnshownJobs(study, isRenewal ? study.Signed : review.Asked),
+        };
         Decide(study, () =>
         {
             draft.Publish();
-            return new StudyEvent.StudyApproved(
-                Now, name, _officer, draft.Hash, candidate.Snapshot.Patients, unplannedJobs ?? keptAllowance)
-            {
-                Warnings = string.Join(' ', candidate.Warnings),
-                OptOuts = candidate.OptOuts.Hash,
-                Keys = keys,
-                UnknownJobs = ListUnshownJobs(study),
-            };
+            return approval;
         });
         DeleteUnusedSnapshots();
-        return Review(name) with { Candidate = candidate };
+        return Glance(name) with { Candidate = candidate };
     }
 
-    // A renewal shows no job. So a job that an earlier approval could not show still counts as not planned.
-    private ImmutableArray<string> ListUnshownJobs(StudyEntry study)
+    // A renewal or an amendment shows no earlier job. So a job that no approval could show still counts as not planned.
+    private ImmutableArray<string> ListUnshownJobs(StudyEntry study, SignedStudy version)
     {
-        var unknown = Reader.ReadPlanned(study.Signed).Unknown.Select(job => job.Name);
+        var unknown = Reader.ReadPlanned(version).Unknown.Select(job => job.Name);
         return [.. unknown.Union(study.Approval?.UnknownJobs ?? [])];
     }
 
@@ -308,7 +361,7 @@ public sealed class DataOfficer
     }
 
     private StudyReview Describe(StudyBook book, StudyEntry study, Roster? roster) =>
-        new(_node, Reader, book, study, Now) { NewKeys = roster is null ? [] : study.ListNewKeys(roster) };
+        new(_node, Reader, book, study, Now) { Roster = roster };
 
     // A damaged members file must not hide the page with the withdrawal. An approval then accepts no new key.
     private Roster? ReadRoster()
@@ -346,10 +399,11 @@ public sealed class DataOfficer
 
     // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
     private void Decide(StudyEntry seen, Func<StudyEvent> decide) => _book.Write(book =>
-        Find(book, seen.Plan.Name).Decisions.Count == seen.Decisions.Count
+        Find(book, seen.Plan.Name) is var now && now.Decisions.Count == seen.Decisions.Count
+            && now.Newest.Hash == seen.Newest.Hash
             ? decide()
             : throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                "Somebody else has just decided about this study.", seen.Plan.Name,
+                "Somebody else has just decided about this study, or has amended it.", seen.Plan.Name,
                 "Run 'study show', and decide again.")));
 
     private StudyEntry RequireApproved(string name)

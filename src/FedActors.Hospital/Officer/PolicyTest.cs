@@ -70,28 +70,19 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
             ? new LedgerReading(
                 PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
             : LedgerReading.Of(Ledger);
-        var prices = job.Limits.Noise
-            .Select(noise => Invited is { } count ? noise.Price(count) : noise.Price()).ToList();
-        var cost = prices is [var only] ? only.Cost : job.Price(Invited);
         var spent = reading.Ledger?.Spent.ToString() ?? "unknown";
-        var refusal = reading.Damage ?? TryCharges(reading.Ledger!, prices, now);
+        var refusal = reading.Damage ?? TryCharge(reading.Ledger!, now);
         return new RuleVerdict(
-            "epsilon-lifetime", $"{cost}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
+            "epsilon-lifetime", $"{job.Price()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
     }
 
-    // The ledger's answer to the first round of each step. Nothing is written.
-    private PrivacyRefusal? TryCharges(PrivacyLedger ledger, List<PrivacyTerms> prices, DateTimeOffset now)
+    // The ledger's answer to the first round. Nothing is written.
+    private PrivacyRefusal? TryCharge(PrivacyLedger ledger, DateTimeOffset now)
     {
         if (ledger.Scope != policy.Scope)
             return new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope);
-        foreach (var (step, terms) in prices.Index())
-        {
-            var grant = new CanonicalWriter("FA/policy-test/v1").Digest(job.Hash).Int32(step).Seal();
-            var decision = ledger.Charge(new ChargeRequest(job.Job.Name, grant, 1, 1, terms), policy.Lifetime, now);
-            if (decision is LedgerDecision.Refused refused)
-                return refused.Reason;
-            ledger = ((LedgerDecision.Accepted)decision).Next;
-        }
-        return null;
+        var grant = new CanonicalWriter("FA/policy-test/v2").Digest(job.Hash).Seal();
+        var request = new ChargeRequest(job.Job.Name, grant, Round: 1, Attempt: 1, job.Budget!.Terms);
+        return (ledger.Charge(request, policy.Lifetime, now) as LedgerDecision.Refused)?.Reason;
     }
 }

@@ -6,6 +6,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Reports;
+using FedActors.Runtime.Commands;
 
 namespace FedActors.Hospital.Officer;
 
@@ -104,6 +105,10 @@ public sealed class ReleaseListing(string? study, string? job)
 
     public void Print(TextWriter output)
     {
+        if (_jobs.Count > 0)
+            output.WriteLine(TextTable.Of(
+                [.. JobTotal.Headings.Select(heading => heading.ToUpperInvariant())],
+                Jobs.Select(total => Array.ConvertAll(total.Summarise(), PeerText.Safe))) + "\n");
         foreach (var total in Jobs)
         {
             output.WriteLine(PeerText.Safe($"Study {total.Study}, job {total.Job}"));
@@ -218,6 +223,18 @@ public sealed class ReleaseListing(string? study, string? job)
             _sums.Add(DescribeProtection(entry));
             _steps[$"{entry.Step}"] = _steps.GetValueOrDefault($"{entry.Step}") + 1;
             _bytes += entry.Bytes ?? 0;
+        }
+
+        /// <summary>The headings of <see cref="Summarise"/>.</summary>
+        public static string[] Headings => ["Job", "Asked by", "Last sum", "Sums", "Noise", "Result"];
+
+        /// <summary>The job in one line.</summary>
+        public string[] Summarise()
+        {
+            var noise = first.Entry.Epsilon is { } epsilon ? $"epsilon {NumberText.Of(epsilon)}" : "none";
+            var end = _signatures.Count > 0 ? "signed" : "not signed";
+            return [$"{Study}.{Job}", NameSome(_people), WriteTime(_last), $"{Vectors:#,0}", noise,
+                _rejections.Count > 0 ? "a sum was REJECTED" : end];
         }
 
         public IEnumerable<KeyValuePair<string, string>> ListFacts()

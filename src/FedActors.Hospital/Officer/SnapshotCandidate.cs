@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Formulas;
 using FedActors.Core.Dictionaries;
 using FedActors.Data;
 using FedActors.Data.Faults;
@@ -25,17 +26,19 @@ public sealed record SnapshotCandidate(
     /// <summary>A difference of fewer patients than this is small.</summary>
     public const int Few = 20;
 
+    /// <summary>Whether the study has had a snapshot, and a job could give another result on this one.</summary>
+    public bool IsRenewal { get; private init; }
+
     public IEnumerable<string> Warnings => Objections.Concat(OtherHospitals).Concat(NoticeUnknownIds());
 
     /// <summary>Runs the dataset's query. Writes nothing.</summary>
     /// <exception cref="FaultException">The dataset gives no snapshot for this study.</exception>
-    internal static SnapshotCandidate Take(HospitalNode node, StudyBook book, StudyEntry study, SnapshotStore store)
+    /// <param name="plan">The version whose columns the snapshot gets.</param>
+    internal static SnapshotCandidate Take(
+        HospitalNode node, StudyBook book, StudyEntry study, StudyPlan plan, SnapshotStore store)
     {
-        var plan = study.Plan;
-        var dataset = FindDataset(node, plan.Dataset);
-        var dictionary = dataset.ReadDictionary();
-        RequireColumns(plan, dictionary);
-        var all = DatasetRows.Read(dataset.Source, dictionary);
+        var dictionary = RequireColumns(node, plan);
+        var all = DatasetRows.Read(FindDataset(node, plan.Dataset).Source, dictionary);
         var optOuts = OptOutList.Read(node);
         var rows = all.LeaveOut(optOuts.Ids);
         RequireSameSpelling(optOuts, rows, node);
@@ -45,13 +48,43 @@ public sealed record SnapshotCandidate(
         var everybody = snapshot.HoldOut(share: 0);
         _ = new PatientFolder(everybody.Train, everybody.Test, rows.Source);
         // Two studies that both wait must warn of each other.
-        var others = book.Studies.Where(other =>
-            other.Plan.Dataset == plan.Dataset && (other.Decisions.IsEmpty || ListUsed(other).Any()));
+        var others = book.Studies.Where(other => other != study && other.Plan.Dataset == plan.Dataset
+            && (other.Decisions.IsEmpty && !other.Plan.IsRetracted || ListUsed(other).Any()));
         var differences = book.Studies.SelectMany(other => CompareSnapshots(
             snapshot, other, store, hashToday: () => SnapshotStore.ComputeHash(Snapshot.Take(other.Plan, rows, key))));
         return new SnapshotCandidate(snapshot, optOuts, CountIds(all) - CountIds(rows),
             [.. differences, .. NoticeLoss(snapshot, study)],
-            [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()]);
+            [.. others.Select(other => CompareHospitals(plan, other.Plan)).OfType<string>()])
+        {
+            IsRenewal = study.Approvals.LastOrDefault() is { } last
+                && !HasSameData(snapshot, last.Snapshot, study, store),
+        };
+    }
+
+    /// <summary>The dictionary of the study's dataset.</summary>
+    /// <exception cref="FaultException">It does not serve this version of the study.</exception>
+    internal static DataDictionary RequireColumns(HospitalNode node, StudyPlan plan)
+    {
+        var dictionary = FindDataset(node, plan.Dataset).ReadDictionary();
+        StudyColumns.Require(plan, dictionary);
+        return dictionary;
+    }
+
+    private static bool HasSameData(Snapshot today, Digest earlier, StudyEntry study, SnapshotStore store)
+    {
+        if (!store.Holds(earlier))
+            return SnapshotStore.ComputeHash(today) == earlier;
+        try
+        {
+            var kept = store.Open(earlier);
+            var hasModels = study.Jobs.Exists(job => job.Begun is not null && job.Signed.Outline.Rounds > 0);
+            return today.HasSameRows(kept) && (!hasModels || today.HasSameHoldout(kept));
+        }
+        // A renewal must be able to replace a damaged file.
+        catch (FaultException)
+        {
+            return SnapshotStore.ComputeHash(today) == earlier;
+        }
     }
 
     private IEnumerable<string> NoticeUnknownIds()
@@ -98,16 +131,6 @@ public sealed record SnapshotCandidate(
             $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));
     }
 
-    private static void RequireColumns(StudyPlan study, DataDictionary dictionary)
-    {
-        foreach (var column in study.Columns)
-        {
-            var single = study with { Columns = [column] };
-            if (!dictionary.Entries.Any(entry => single.Covers(entry.Name)))
-                dictionary.Require(column, $"the dictionary of dataset {PeerText.Safe(study.Dataset)}");
-        }
-    }
-
     // The snapshots that a job has read, or can still read.
     private static IEnumerable<Digest> ListUsed(StudyEntry study)
     {
@@ -121,8 +144,7 @@ public sealed record SnapshotCandidate(
     {
         foreach (var hash in ListUsed(other))
         {
-            var taken = other.Decisions.OfType<StudyEvent.StudyApproved>()
-                .First(approval => approval.Snapshot == hash).At;
+            var taken = other.Approvals.First(approval => approval.Snapshot == hash).At;
             var earlier = $"the snapshot of study {other.Plan.Name} from {taken:yyyy-MM-dd}";
             if (store.FindMarks(hash) is not { } marks)
             {

@@ -13,6 +13,7 @@ using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
@@ -31,10 +32,31 @@ public sealed record StudyReview(
     /// <summary>Why the dataset gives no snapshot for this study.</summary>
     public ImmutableArray<Fault> Obstacles { get; init; } = [];
 
+    /// <summary>Null if the members file cannot be read.</summary>
+    public Roster? Roster { get; init; }
+
     public StudyPlan Plan => Study.Plan;
 
+    /// <summary>The version of an approved study that waits for the officer; null if none does.</summary>
+    public SignedStudy? Amendment => HasApproval ? Study.Amendment : null;
+
+    /// <summary>The version that an approval would approve.</summary>
+    public SignedStudy Asked => Amendment ?? Study.Signed;
+
+    /// <summary>Whether the study or an amendment waits for the officer.</summary>
+    public bool NeedsDecision => Verdict == Verdict.Pending || Amendment is not null;
+
+    /// <summary>Whether an approval would change something.</summary>
+    public bool MayApprove =>
+        Verdict != Verdict.Ended && (Verdict != Verdict.Approved || NeedsDecision || HasStoppedExploring);
+
+    public bool HasStoppedExploring => HasApproval && Study.Approval!.StopsExploring && Plan.Explore.Jobs > 0;
+
+    /// <summary>Where the study stands, for people.</summary>
+    public string Word => NeedsDecision ? EnumText.Of(Verdict.Pending) : Study.Newest.Plan.NameVerdict(Verdict);
+
     /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
-    public ImmutableArray<MemberKey> NewKeys { get; init; } = [];
+    public ImmutableArray<MemberKey> NewKeys => Roster is null ? [] : Study.ListNewKeys(Roster);
 
     /// <summary>Names the <see cref="NewKeys"/>. An officer repeats it to accept exactly these keys.</summary>
     public string NewKeysCode => $"{Digest.Of([.. NewKeys.SelectMany(key => key.Key.ToBytes())])}"[..16];
@@ -59,13 +81,14 @@ public sealed record StudyReview(
     };
 
     /// <summary>The planned jobs that this node knows.</summary>
-    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Study.Signed).Known;
+    public ImmutableArray<StudyJob> Planned => Reader.ReadPlanned(Asked).Known;
 
     /// <summary>The planned jobs with an analysis or a setting that this node does not know.</summary>
-    public ImmutableArray<UnknownJob> Unknown => Reader.ReadPlanned(Study.Signed).Unknown;
+    public ImmutableArray<UnknownJob> Unknown => Reader.ReadPlanned(Asked).Unknown;
 
-    /// <summary>The jobs that have arrived, and that the study has not planned.</summary>
-    public IEnumerable<JobEntry> Amendments => Study.Jobs.Where(job => !IsPlanned(Read(job)));
+    /// <summary>The jobs whose result waits for the officer.</summary>
+    public IEnumerable<JobEntry> Held =>
+        Study.Jobs.Where(job => HasApproval && job.AwaitsReview && !Study.IsOutdated(job));
 
     /// <summary>The jobs that wait for the officer.</summary>
     public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
@@ -78,6 +101,8 @@ public sealed record StudyReview(
     {
         if (!KeepsSnapshot)
             return null;
+        if (Study.Newest.Plan.IsRetracted || Study.IsLeftOut)
+            return $"{Study.DescribeEnd()} The running node deletes its snapshot.";
         var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
         if (ClockWatch.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
@@ -86,18 +111,39 @@ public sealed record StudyReview(
             + $"--config {Node.File}'.";
     }
 
-    /// <summary>Whether the study has planned exactly this job, and its approval page could show it.</summary>
-    public bool IsPlanned(StudyJob job) => Reader.ReadPlanned(Study.Signed).Contains(job)
-        && Study.Approval?.UnknownJobs.Contains(job.Job.ShortName) != true;
-
-    public bool IsWaiting(JobEntry job)
+    /// <summary>The person's name and institution, as the federation's office has recorded them.</summary>
+    public string NamePerson(string name) => Roster?.FindPerson(name) switch
     {
-        if (Verdict != Verdict.Approved || job.IsInBackup)
-            return false;
-        if (Study.NeedsNewApproval(job))
-            return job.Begun is null || job.Begun.Snapshot == Study.Approval!.Snapshot;
-        return new Amendment(Reader, Study, job).NeedsDecision && !IsPlanned(Read(job));
+        { FullName: not "", Institution: not "" } person => $"{person.FullName}, {person.Institution} ({name})",
+        { FullName: not "" } person => $"{person.FullName} ({name})",
+        { Institution: not "" } person => $"{name}, {person.Institution}",
+        _ => name,
+    };
+
+    /// <summary>The version with which the officer should compare <see cref="Asked"/>; null if there is none.</summary>
+    public SignedStudy? FindCompared()
+    {
+        if (Amendment is not null)
+            return Study.Signed;
+        var earlier = Study.Versions.FindLast(version => version.Study.Plan.Version < Plan.Version);
+        var refusal = Study.Decisions.FindLast(decision => decision is StudyEvent.StudyRefused);
+        if (Verdict == Verdict.Pending && refusal is not null)
+            earlier = Study.Versions.FindLast(version => version.At <= refusal.At);
+        return Verdict == Verdict.Ended || earlier?.Study == Study.Signed ? null : earlier?.Study;
     }
+
+    /// <summary>Why a job waits for the officer, in sentences; null if it does not.</summary>
+    public string? ExplainWait(JobEntry job)
+    {
+        if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
+            return null;
+        var standing = new JobStanding(Reader, Study, job, Roster);
+        if (standing.FindExcess() is not null || standing.AwaitsAmendment)
+            return null;
+        return Study.NeedsNewApproval(job) ? "The node was restored from a backup." : standing.FindObjection();
+    }
+
+    public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
 
     /// <summary>Changes with each decision and each warning.
     /// An approval counts only for the stamp that its officer saw.
@@ -105,16 +151,23 @@ public sealed record StudyReview(
     /// <param name="job">The job to decide about; null for the study.</param>
     public string Stamp(JobEntry? job = null)
     {
-        var seen = $"{Study.Decisions.Count} {job?.Decision?.At:O} {string.Join('\n', ListWarnings())}";
+        var seen = $"{Study.Decisions.Count} {Asked.Hash} {job?.Decision?.At:O} {job?.Held?.Result} "
+            + $"{Candidate?.IsRenewal == true} "
+            + string.Join('\n', ListWarnings());
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
     }
 
-    public StudyJob Read(JobEntry job) => Reader.ReadJob(Study.Signed, job.Signed.Job, job.Name);
+    public StudyJob Read(JobEntry job) => Study.Read(job, Reader);
+
+    /// <inheritdoc cref="FindJob"/>
+    public StudyJob Read(string job) => Book.FindJob($"{Plan.Name}.{job}") is { } arrived
+        ? Read(arrived)
+        : Reader.ReadJob(Asked, FindJob(job), job);
 
     /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
     /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
     public CompiledJob FindJob(string job) => Book.FindJob($"{Plan.Name}.{job}")?.Signed.Job
-        ?? Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
+        ?? Asked.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
         ?? throw new FaultException(new Fault(
             JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
 
@@ -147,6 +200,7 @@ public sealed record StudyReview(
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
         warnings.AddRange(Candidate?.Warnings ?? []);
+        warnings.AddRange(WarnOfOtherHospitals());
         if (ExplainKeptSnapshot() is { } kept)
             warnings.Add(kept);
         if (Book.Restore is { } restore)
@@ -161,7 +215,7 @@ public sealed record StudyReview(
                 var name = job.Job.ShortName;
                 warnings.AddRange(FindObjections(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
-            if (Plan.Budget is { } budget && policy is not null)
+            if (Asked.Plan.Budget is { } budget && policy is not null)
                 warnings.AddRange(CheckBudget(budget, policy));
         }
         catch (FaultException e)
@@ -175,9 +229,19 @@ public sealed record StudyReview(
         $"The node will decline the planned job {job.Name}, because it cannot read it. {job.Why.Code}: {job.Why.What} "
         + "An approval covers only the other jobs. If a later version can read the job, it counts as not planned.";
 
+    private IEnumerable<string> WarnOfOtherHospitals()
+    {
+        if (Amendment?.Plan.Hospitals is not { } next || !Study.Jobs.Exists(job => job.Begun is not null))
+            yield break;
+        var differing = next.Except(Plan.Hospitals).Concat(Plan.Hospitals.Except(next)).ToList();
+        if (differing.Count > 0)
+            yield return "The amendment changes the hospitals, and each planned job may then run once more. Two "
+                + $"results without noise can reveal the totals of {string.Join(", ", differing)}.";
+    }
+
     private IEnumerable<string> WarnOfRows()
     {
-        var unrefused = Amendments.Where(job => job.Decision is not { IsApproved: false }).Select(Read);
+        var unrefused = Study.Jobs.Where(job => job.Decision is not { IsApproved: false }).Select(Read);
         var names = Planned.Concat(unrefused).Where(job => job.Limits.CanHoldRows)
             .Select(job => job.Job.ShortName).Distinct().ToList();
         if (names.Count > 0)
@@ -221,9 +285,11 @@ public sealed record StudyReview(
                 + $"Restore the folder snapshots, or run 'fedactors study renew {Plan.Name} --config {Node.File}'.";
         if (OptOutList.FindChange(Node, approval) is { } change)
             yield return $"{change}";
-        if (Study.Jobs.Exists(job => job.Begun is { } begun && begun.Snapshot != approval.Snapshot))
-            yield return "Earlier jobs of this study have read an earlier snapshot. A similar job without noise "
-                + "reveals the patients by whom the snapshots differ.";
+        if (Study.Jobs.Exists(Study.IsOutdated))
+            yield return "Earlier jobs of this study have read an earlier snapshot. Each planned job may run once "
+                + "more. A similar job without noise reveals the patients by whom the snapshots differ.";
+        if (HasStoppedExploring)
+            yield return "Exploring has stopped, because the snapshot was renewed. An approval allows it again.";
     }
 
     private IEnumerable<string> CheckBudget(PrivacyBudget budget, HospitalPolicy policy)
@@ -236,7 +302,7 @@ public sealed record StudyReview(
             yield return $"{change}";
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && ledger.Spent.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
-            yield return "The study's budget is more than your policy has left. The policy's limit counts.";
+            yield return "The study's budget may be more than your policy has left. The policy's limit counts.";
     }
 
     private PrivacyLedger? ReadLedger() =>
@@ -254,7 +320,7 @@ public sealed record StudyReview(
             yield return "This hospital has no policy file that allows it.";
         if (policy is null)
             yield break;
-        foreach (var rule in PolicyRules.Check(policy, job.Run, Plan.Hospitals.Length))
+        foreach (var rule in PolicyRules.Check(policy, job.Run, Asked.Plan.Hospitals.Length))
         {
             // The job's first sum counts the patients. Only then can these rules be checked.
             var needsCount = job.Job.Patients == 0 && rule.Rule is "minimum-patients" or "maximum-l2-per-patient";

@@ -51,6 +51,10 @@ public sealed record HospitalPolicy(
     /// <summary>Limits on the settings that shape an update; null in a simulation, which has no limits.</summary>
     public UpdateLimits? Updates { get; init; }
 
+    /// <summary>Whether the hospital holds its signature of each result until its officer has seen that result.
+    /// </summary>
+    public bool ReviewsResults { get; init; }
+
     /// <summary>SHA-256 of initial weights that a job may start from, in addition to models that the hospital
     /// knows.</summary>
     public ImmutableArray<Digest> AllowedStarts { get; init; } = [];

@@ -56,15 +56,13 @@ public static class PolicyFile
             reader.Report(InputFaults.ValueOutOfRange, "The scope is blank or too long.",
                 "scope", "Use 1 to 200 characters.");
         var lifetime = Budget(reader, "epsilon-lifetime", "delta-lifetime");
-        var isRenyi = reader.OneOf("composition", ["basic", "renyi"]) == "renyi";
-        var order = (int)reader.Integer("renyi-order", 2, 4096);
         return new HospitalPolicy(
             scope,
             Names.Read<WithoutNoise>(reader, "without-noise"),
             Listed<PrivacyMode>(reader, "modes", mode => mode != PrivacyMode.Off),
             lifetime,
             Budget(reader, "epsilon-per-job", "delta-per-job"),
-            isRenyi ? new CompositionRule(order, lifetime.Delta) : new CompositionRule(null, 0),
+            ReadRule(reader, lifetime),
             reader.Integer("nominal-patients", 1, 1_000_000_000),
             (int)reader.Integer("minimum-cohort", 1, 100_000),
             reader.Integer("minimum-patients", 0, 1_000_000_000),
@@ -75,6 +73,7 @@ public static class PolicyFile
             (int)reader.Integer("assumed-colluders", 0, 100_000))
         {
             Updates = ReadUpdates(reader),
+            ReviewsResults = reader.OneOf("release", ["automatic", "reviewed"]) == "reviewed",
             AllowedStarts = Hashes(reader, "allowed-starts", "Write the SHA-256 of the weights: 64 hex digits."),
             AllowedEncoders = Hashes(
                 reader, "allowed-encoders", "Write the SHA-256 of the ONNX file: 64 hex digits."),
@@ -124,6 +123,15 @@ public static class PolicyFile
             else
                 reader.Report(InputFaults.ValueOutOfRange, $"'{text}' is not a SHA-256.", key, fix);
         return hashes.ToImmutable();
+    }
+
+    private static CompositionRule ReadRule(HoconReader reader, PrivacyBudget lifetime)
+    {
+        var isRenyi = reader.OneOf("composition", ["basic", "renyi"]) == "renyi";
+        var rule = reader.Text("renyi-order") == "auto"
+            ? CompositionRule.For(lifetime)
+            : new CompositionRule((int)reader.Integer("renyi-order", 2, 4096), lifetime.Delta);
+        return isRenyi ? rule : CompositionRule.Basic;
     }
 
     private static PrivacyBudget Budget(HoconReader reader, string epsilon, string delta) =>

@@ -129,7 +129,7 @@ public static class PolicyRules
         var job = round.Run;
         var invited = round.Cohort.Length;
         var ofJob = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
-        var ofStep = round.Step.Noise is { } noise ? CheckReleases(policy, [noise.Price(invited)], [noise]) : [];
+        var ofStep = round.Step.Noise is { } noise ? CheckReleases(policy, job, [noise]) : [];
         return
         [
             .. ofJob,
@@ -156,7 +156,7 @@ public static class PolicyRules
             EnumText.Of(privacy.Mode), modes.Length > 0 ? modes : "no noise at all");
 
         // The cost is rounded up, so that a refusal always shows a cost above the limit.
-        var cost = job.Price(invited);
+        var cost = job.Price();
         var limit = policy.PerJob;
         yield return RuleVerdict.Judge("epsilon-per-job", cost.Epsilon <= limit.Epsilon,
             HospitalFaults.JobBudgetAbovePolicy, $"epsilon {NumberText.Above(cost.Epsilon, 6)}",
@@ -165,9 +165,7 @@ public static class PolicyRules
             $"delta {NumberText.Above(cost.Delta, 6)}", $"at most {RuleVerdict.Write(limit.Delta)}");
 
         // A later step is refused now, before the earlier ones have spent their budget.
-        var steps = job.Limits.Noise;
-        var prices = steps.Select(noise => invited is { } count ? noise.Price(count) : noise.Price()).ToList();
-        foreach (var verdict in CheckReleases(policy, prices, steps))
+        foreach (var verdict in CheckReleases(policy, job, job.Limits.Noise))
             yield return verdict;
         if (!privacy.IsDistributed)
             yield break;
@@ -181,9 +179,9 @@ public static class PolicyRules
     }
 
     private static IEnumerable<RuleVerdict> CheckReleases(
-        HospitalPolicy policy, List<PrivacyTerms> prices, ImmutableArray<StepNoise> steps)
+        HospitalPolicy policy, AnalysisRun job, ImmutableArray<StepNoise> steps)
     {
-        var multiplier = prices.Min(terms => StepNoise.ReadMultiplier(terms.Release));
+        var multiplier = steps.Min(noise => noise.Multiplier);
         yield return RuleVerdict.Judge("minimum-noise-multiplier", multiplier >= policy.MinimumNoiseMultiplier,
             HospitalFaults.NoiseBelowPolicy, $"noise {RuleVerdict.Write(multiplier)}",
             $"at least {RuleVerdict.Write(policy.MinimumNoiseMultiplier)}");
@@ -193,7 +191,7 @@ public static class PolicyRules
             HospitalFaults.SamplingAbovePolicy, $"rate {RuleVerdict.Write(rate)}",
             $"at most {RuleVerdict.Write(policy.MaximumSamplingRate)}");
 
-        var releases = prices.Max(terms => terms.Releases);
+        var releases = job.Limits.MostRounds + job.Outline.SpareReleases;
         yield return RuleVerdict.Judge("maximum-rounds", releases <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy, $"{releases} rounds, spare ones included",
             $"at most {policy.MaximumRounds}");

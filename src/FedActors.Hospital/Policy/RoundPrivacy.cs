@@ -13,8 +13,8 @@ namespace FedActors.Hospital.Policy;
 public sealed record RoundPrivacy(
     IStoredLedger Ledger, PrivacyBudget Limit, NoiseSource Noise, TimeProvider Clock, SitePublicKey OwnKey)
 {
-    /// <inheritdoc cref="ChargeRequest.JobDelta"/>
-    public double? JobDelta { get; init; }
+    /// <inheritdoc cref="ChargeRequest.RunsOnce"/>
+    public bool RunsOnce { get; init; }
 
     /// <summary>Compares the ledger with its heads that the hub holds. If the records do not lead to one of them, every
     /// charge stops.</summary>
@@ -41,5 +41,5 @@ public sealed record RoundPrivacy(
     /// <summary>Stores the charge, if the ledger accepts it.</summary>
     public LedgerDecision Charge(ChargeRequest request) => Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());
 
-    private ChargeRequest Bound(ChargeRequest request) => request with { JobDelta = JobDelta };
+    private ChargeRequest Bound(ChargeRequest request) => request with { RunsOnce = RunsOnce };
 }

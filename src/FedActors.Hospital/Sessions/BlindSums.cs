@@ -141,7 +141,7 @@ public sealed class BlindSums : ISumProtection
             EndGreeting();
             _keys ??= LoadKeys(call);
             var head = call.Job.Outline.HasNoise ? ShowLedger(wanted, call) : null;
-            var reviews = call.Site.Review is not null;
+            var reviews = call.Site.ReviewsResults;
             var exchange = new KeyExchange(call.Site.ToSigner(), call.Job.Hash, lastRound, reviews, head);
             _greeting = new Greeting(wanted.Ticket, exchange, call.Witness);
         }

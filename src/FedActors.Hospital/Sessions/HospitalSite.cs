@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
@@ -31,9 +31,8 @@ public sealed record HospitalSite(
     /// <summary>Lets the hospitals of one process fold each sum once. Only a simulation sets this.</summary>
     public IFoldCache? Folds { get; init; }
 
-    /// <summary>Returns whether the officer has accepted the result with this SHA-256. Null if the officer does not
-    /// review results.</summary>
-    public Func<Digest, bool>? Review { get; init; }
+    /// <inheritdoc cref="HospitalPolicy.ReviewsResults"/>
+    public bool ReviewsResults => Privacy?.Policy.ReviewsResults == true;
 
     /// <summary>The one job of a simulated hospital that has no <see cref="Studies"/>.</summary>
     public Permit? FixedPermit { get; init; }
@@ -105,9 +104,8 @@ public sealed record HospitalSite(
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
     public IReleaseRecord? Releases { get; init; }
 
-    /// <summary>Gets the name of a job and its <c>result.json</c>, unless the hospital disputes it. It never throws.
-    /// </summary>
-    public Action<string, ImmutableArray<byte>> KeepResult { get; init; } = (_, _) => { };
+    /// <summary>Gets the name of a job and its outcome, unless the hospital disputes it. It never throws.</summary>
+    public Action<string, JobOutcome> KeepResult { get; init; } = (_, _) => { };
 
     /// <summary>How many jobs may run a program of this hospital at the same time; at least 1.</summary>
     public int ProgramsAtOnce { get; init; } = 1;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -106,20 +107,38 @@ internal static class ResultSigner
         ResultClaim claim, JobOutcome outcome, KeptResult result, KeptResult? signed, JobHistory history,
         SessionCall call)
     {
-        if (signed is null && call.Site.Review?.Invoke(claim.Result) == false)
-            throw new ObjectionException(
-                DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
+        if (signed is null && call.Site.ReviewsResults)
+            RequireReview(claim.Result, outcome, call);
 
         var answer = signed is null ? null : FindOwn(signed, call);
         answer ??= Sign(claim, ResultVerdict.Computed, detail: "", call);
         var hasModel = outcome.Model != default;
         call.Write(call.JobName, KeptFile.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
         (result with { Answers = [answer.ToBytes()] }).Write(call.JobName, call);
-        if (outcome.Result is { } bytes)
-            call.Site.KeepResult(call.JobName, [.. bytes]);
+        call.Site.KeepResult(call.JobName, outcome);
         call.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
             call.Hospital, call.JobName, ResultAnswer.Describe(answer.Verdict), answer.Link);
         return answer;
+    }
+
+    // The hub asks again until the officer has decided.
+    private static void RequireReview(Digest result, JobOutcome outcome, SessionCall call)
+    {
+        var book = call.Site.Studies!.Book;
+        var job = book.Read().FindJob(call.JobName)!;
+        if (job.Accepted?.Result == result)
+            return;
+        if (job.Held?.Result != result)
+        {
+            call.Site.KeepResult(call.JobName, outcome);
+            call.UseDisk(() =>
+            {
+                book.Write(_ => new StudyEvent.ResultHeld(call.Now, call.JobName, result));
+                return true;
+            });
+            call.Effects.Warn("The result of job {Job} waits for the data officer", call.JobName);
+        }
+        throw new ObjectionException(DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
     }
 
     private static ResultAnswer? FindOwn(KeptResult kept, SessionCall call) =>
@@ -139,6 +158,6 @@ internal static class ResultSigner
         var link = call.UseDisk(
             () => call.Site.Releases?.Append(ReleaseEntry.DescribeSignature(call.Permit, statement)));
         var answer = new ResultAnswer(call.Hospital, verdict, detail, link.GetValueOrDefault(), Signature: default);
-        return answer.Sign(claim, call.Site.Security.Key);
+        return (answer with { Snapshot = call.Permit.SnapshotName }).Sign(claim, call.Site.Security.Key);
     }
 }

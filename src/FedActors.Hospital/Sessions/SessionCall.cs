@@ -39,7 +39,7 @@ public sealed record SessionCall(
     /// <summary>The study's people who are members now. An approved study has no key that the officer has not seen.
     /// </summary>
     public ImmutableArray<Person> ListReaders() =>
-        [.. Permit.Study.Plan.People.Distinct().Select(Roster.FindPerson).OfType<Person>()];
+        [.. Permit.Readers.Distinct().Select(Roster.FindPerson).OfType<Person>()];
 
     public void Reply(IWireMessage message) => Effects.Send(Sender, message);
 

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Sessions;
 
@@ -11,4 +13,10 @@ public sealed record SiteStudies(IStoredBook Book, StudyReader Reader, TimeProvi
 {
     /// <summary>The datasets that the hospital offers now. It may read files.</summary>
     public Func<ImmutableArray<StudyProtocol.OfferedDataset>> ListDatasets { get; init; } = () => [];
+
+    /// <summary>Why the hospital's dictionary does not serve a study; null if it does. It may read files.</summary>
+    public Func<StudyPlan, Fault?> FindObstacle { get; init; } = _ => null;
+
+    /// <summary>Hears that a new version has ended a study here, so that its snapshot can go.</summary>
+    public Action OnEnded { get; init; } = () => { };
 }

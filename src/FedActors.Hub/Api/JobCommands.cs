@@ -121,6 +121,7 @@ public static class JobCommands
         [
             $"Job {job.Job.Name}: {Word(job.Stage)}",
             details.Reason,
+            await StudyCommands.DescribeResultAsync(hub, job.Job.Signed.Job.Terms, cancel),
             $"Submitted {FormatTime(job.Job.SubmittedAt)} by {signed.Author}",
             DescribeMethod(signed),
             $"Privacy: {signed.Outline.Privacy}",
@@ -193,6 +194,7 @@ public static class JobCommands
             SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
             PlanHash = $"{job.Job.Signed.Job.Hash}",
             NeedsAll = job.Job.Signed.NeedsAll,
+            StudyHash = $"{job.Job.Signed.Study}",
         };
     }
 

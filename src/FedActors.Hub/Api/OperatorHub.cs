@@ -205,7 +205,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     // Every command finds its jobs in this view. So none can reach a job of another person's study.
     private SchedulerProtocol.View Restrict(SchedulerProtocol.View view)
     {
-        var studies = view.Studies.RemoveAll(study => !Caller.MaySee(study));
+        var newest = view.Studies.GroupBy(study => study.Plan.Name).ToDictionary(all => all.Key, all => all.Last());
+        var studies = view.Studies.RemoveAll(study => !Caller.MaySee(newest[study.Plan.Name]));
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
         var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));
         return view with { Studies = studies, Jobs = jobs };

@@ -26,8 +26,21 @@ internal static class StudyCommands
             cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
         var details = (StudyDetails)shown.Document with { New = wasNew };
-        var news = wasNew ? "is proposed" : "was already proposed. Nothing was changed";
+        var news = study.Plan switch
+        {
+            _ when !wasNew => "was already proposed. Nothing was changed",
+            { IsRetracted: true } => "is retracted. Each hospital deletes its snapshot",
+            { Version: > 1 } => "is amended",
+            _ => "is proposed",
+        };
         return new OperatorReply(details, $"Study '{name}' {news}.\n\n{shown.Text}");
+    }
+
+    /// <inheritdoc cref="StudyStatus.DescribeResult" path="/summary"/>
+    public static async Task<string> DescribeResultAsync(OperatorHub hub, JobTerms job, CancellationToken cancel)
+    {
+        var study = (await AskStudiesAsync(hub, cancel)).FirstOrDefault(known => known.Study.Plan.Name == job.Study);
+        return study is null ? "" : Describe(study).DescribeResult(job.FullName);
     }
 
     /// <summary>Reads a study or a job that the caller has signed. The scheduler checks the signature.</summary>
@@ -73,28 +86,16 @@ internal static class StudyCommands
         var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
             new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
-        var plan = view.Study.Plan;
-        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Study == view.Study.Hash).ToList();
+        var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Job.Terms.Study == request.Name);
+        var versions = view.Versions.Select(one => new StudyVersion(
+            one.Study.Plan.Version, one.Study.Hash, one.Study.Author, one.At, one.Study.Plan.Reason,
+            one.Study.Plan.Hospitals));
         var document = new StudyDetails(
-            Describe(view), [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))], view.Study);
-        var answers = plan.Hospitals.Select(hospital => (string[])
-            [$"{hospital}", NameAnswer(view, hospital), ExplainAnswer(view, hospital)]);
-        List<string> lines =
-        [
-            $"Study {plan.Name}, proposed by {view.Study.Author}",
-            $"Purpose:  {PeerText.Safe(plan.Purpose)}",
-            $"People:   {string.Join(", ", plan.People)}",
-            $"Dataset:  {PeerText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}",
-            $"Planned:  {plan.Jobs.Length} jobs",
-            $"Budget:   {plan.Budget?.ToString() ?? "none, so no job has noise"}",
-            $"Ends:     {plan.Ends:yyyy-MM-dd}",
-            "",
-            TextTable.Of(["HOSPITAL", "ANSWER", ""], answers),
-        ];
-        var stages = jobs.Select(job => (string[])[job.Job.Name, EnumText.Of(job.Stage), job.Job.Signed.Author]);
-        if (jobs.Count > 0)
-            lines.AddRange(["", TextTable.Of(["JOB", "STAGE", "BY"], stages)]);
-        return new OperatorReply(document, string.Join('\n', lines));
+            Describe(view), [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))], view.Study)
+        {
+            Versions = [.. versions],
+        };
+        return new OperatorReply(document, string.Join('\n', ListLines(view, document)));
     }
 
     public static async Task<OperatorReply> ListDatasetsAsync(
@@ -146,12 +147,47 @@ internal static class StudyCommands
         return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
     }
 
+    private static IEnumerable<string> ListLines(SchedulerProtocol.StudyView view, StudyDetails study)
+    {
+        var plan = view.Study.Plan;
+        yield return $"Study {plan.Name}, version {plan.Version}, {(plan.IsRetracted ? "retracted" : "proposed")} by "
+            + $"{study.Author}";
+        yield return $"Purpose:      {PeerText.Safe(plan.Purpose)}";
+        yield return $"People:       {string.Join(", ", plan.People)}";
+        yield return $"Dataset:      {PeerText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}";
+        yield return $"Variables:    {ListNames(plan.Variables)}";
+        yield return $"Populations:  {ListNames(plan.Populations)}";
+        yield return $"Planned:      {plan.Jobs.Length} jobs";
+        yield return $"Explore:      {plan.Explore.Jobs} jobs of "
+            + $"{string.Join(", ", plan.Explore.Analyses.DefaultIfEmpty("no analysis"))}";
+        yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
+        yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";
+        foreach (var version in study.Versions.Skip(1))
+            yield return $"Version {version.Number}:    {PeerText.Safe(version.Reason)} ({version.Author}, "
+                + $"{version.ProposedAt:yyyy-MM-dd})";
+
+        var answers = plan.Hospitals.Zip(study.Hospitals, string[] (hospital, own) =>
+            [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}",
+                ExplainAnswer(view, hospital)]);
+        yield return $"\n{TextTable.Of(["HOSPITAL", "ANSWER", "DATA", "JOBS LEFT", ""], answers)}";
+        var stages =
+            study.Jobs.Select(string[] (job) => [job.Name, job.Stage, job.SubmittedBy, study.DescribeResult(job.Name)]);
+        if (!study.Jobs.IsEmpty)
+            yield return $"\n{TextTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
+
+        static string ListNames(ImmutableArray<Definition> definitions) =>
+            PeerText.Safe(string.Join(", ", definitions.Select(one => one.Name).DefaultIfEmpty("none")));
+    }
+
     private static StudyStatus Describe(SchedulerProtocol.StudyView view)
     {
         var plan = view.Study.Plan;
         var answers = plan.Hospitals.Select(hospital => new StudyStatus.Approval(
             $"{hospital}", NameAnswer(view, hospital), view.Answers.GetValueOrDefault(hospital)?.Reason,
-            view.Away.Contains(hospital)));
+            view.Away.Contains(hospital))
+        {
+            Use = view.Answers.GetValueOrDefault(hospital)?.Use,
+        });
         return new StudyStatus
         {
             Name = plan.Name,
@@ -160,7 +196,8 @@ internal static class StudyCommands
             People = plan.People,
             Dataset = plan.Dataset,
             Ends = $"{plan.Ends:yyyy-MM-dd}",
-            ProposedAt = view.ProposedAt,
+            Version = plan.Version,
+            ProposedAt = view.Versions[^1].At,
             Hospitals = [.. answers],
             NeedsAll = NeedsAll(view),
         };
@@ -168,10 +205,10 @@ internal static class StudyCommands
 
     // A hospital that has not kept the study says nothing of its policy.
     private static bool NeedsAll(SchedulerProtocol.StudyView view) =>
-        view.Answers.IsEmpty || view.Answers.Values.Any(answer => answer.NeedsAll && !answer.IsFinal);
+        view.Answers.IsEmpty || view.Answers.Values.Any(answer => answer.NeedsAll);
 
     private static string NameAnswer(SchedulerProtocol.StudyView view, HospitalId hospital) =>
-        view.Answers.TryGetValue(hospital, out var answer) ? EnumText.Of(answer.Verdict) : NotHeard;
+        view.Answers.TryGetValue(hospital, out var answer) ? view.Study.Plan.NameVerdict(answer.Verdict) : NotHeard;
 
     private static string ExplainAnswer(SchedulerProtocol.StudyView view, HospitalId hospital)
     {

@@ -81,10 +81,14 @@ public abstract record Invitation
         $"{quorum.CountNeeded(cohort)} hospitals"
             + (quorum.Cohort.Require.IsEmpty ? "" : $", among them {string.Join(", ", quorum.Cohort.Require)}");
 
+    // A reason may have an explanation after a colon. Each explanation stands only once.
     private static string NameAbsent(ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence)
     {
+        var said = new HashSet<string>();
         var absent = hospitals.Where(hospital => absence(hospital) is not null);
-        return string.Join(", ", absent.Select(hospital => $"{hospital} ({absence(hospital)})"));
+        return string.Join(", ", absent.Select(hospital => $"{hospital} ({Shorten(absence(hospital)!)})"));
+
+        string Shorten(string reason) => said.Add(reason) ? reason : reason.Split(':')[0];
     }
 }
 

@@ -17,9 +17,12 @@ internal static class JobAdmission
         var plan = study.Plan;
         if (!study.IsGenuine(roster))
             throw DoubtSignature(study.Author);
-        RefuseEnded(plan, now);
         if (StudyRules.FindFaults(study).ToList() is [_, ..] faults)
             throw new FaultException(faults);
+        // A member who has left must not keep the others from ending their study.
+        if (plan.IsRetracted && plan.Version > 1)
+            return;
+        RefuseEnded(plan, now);
         if (plan.Hospitals.RemoveAll(roster.Contains) is [var stranger, ..])
             throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{stranger}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
@@ -30,6 +33,17 @@ internal static class JobAdmission
                 "study.people", "'fedactors members list' shows the researchers."));
     }
 
+    /// <summary>Why the hub does not keep a version that it has not seen; null if it does.</summary>
+    public static Fault? CheckNew(SignedStudy study, SchedulerState state, DateTimeOffset now)
+    {
+        var known = state.ListVersions(study.Plan.Name);
+        if (known.Count > 0 && StudyVersions.Check(known, study, now) is { } misfit)
+            return misfit;
+        return known.Count > 0 && study.Plan.IsRetracted
+            ? null
+            : new PersonQuota(state, study.Author, now).Check(study.Plan);
+    }
+
     /// <summary>The event of a new job. It says who may read the job, and whether weights must follow.</summary>
     /// <exception cref="FaultException">The job has faults, or its study's hospitals are too few.</exception>
     public static SchedulerEvent.JobSubmitted Admit(
@@ -38,10 +52,11 @@ internal static class JobAdmission
         var signed = submit.Job;
         if (!signed.IsGenuine(roster))
             throw DoubtSignature(signed.Author);
-        if (state.FindStudy(signed.Study) is not { Plan: var study } || !study.People.Contains(signed.Author))
+        if (state.FindStudy(signed.Study) is not { Plan: var study } || !study.People.Contains(signed.Author)
+            || !state.FindNewest(signed).Plan.People.Contains(signed.Author))
             throw new FaultException(new Fault(JobFaults.NotInStudy, $"{signed.Author} has no such study.",
                 "--study", "'fedactors study list' shows your studies."));
-        RefuseEnded(study, now);
+        RefuseEnded(state.FindNewest(signed).Plan, now);
         if (FindFaults(submit, study, roster, state).ToList() is [_, ..] faults)
             throw new FaultException(faults.Select(fault => fault with { Where = $"{submit.Where}: {fault.Where}" }));
 
@@ -81,7 +96,7 @@ internal static class JobAdmission
         var terms = signed.Job.Terms;
         signed.Job.CheckTerms();
         var isSound = terms.Study == study.Name && signed.Job.Start == JobStart.None && signed.Outline.IsValid();
-        if (!isSound || signed.Job.Length > StudyRules.LongestStudy)
+        if (!isSound || signed.Job.Length > StudyRules.LongestStudy || signed.Snapshots.Length > study.Hospitals.Length)
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
@@ -101,7 +116,7 @@ internal static class JobAdmission
     private static void RefuseEnded(StudyPlan study, DateTimeOffset now)
     {
         if (study.HasEnded(now))
-            throw new FaultException(new Fault(StudyFaults.StudyEnded, $"The study ended on {study.Ends:yyyy-MM-dd}.",
-                "study.ends", "Propose a study with a later end."));
+            throw new FaultException(new Fault(StudyFaults.StudyEnded, study.DescribeEnd(), "study.ends",
+                "Propose a new study. 'fedactors job export' still gives the finished results."));
     }
 }

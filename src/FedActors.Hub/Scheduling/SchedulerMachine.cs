@@ -251,35 +251,30 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         }
     }
 
+    // The same version again changes nothing.
     private void Propose(SignedStudy study, Peer sender)
     {
+        var plan = study.Plan;
+        var isNew = State.FindStudy(study.Hash) is null;
         try
         {
             JobAdmission.Admit(study, hub.Identity.Roster, hub, Now);
+            if (isNew && JobAdmission.CheckNew(study, State, Now) is { } fault)
+                throw new FaultException(fault);
         }
         catch (FaultException e)
         {
             Refuse(sender, e.Faults);
             return;
         }
-        switch (State.DecidePropose(study, Now))
+        if (isNew)
         {
-            case Decision<SchedulerEvent>.Rejected rejected:
-                Refuse(sender, new Fault(JobFaults.StudyNameTaken, rejected.Reason, "study.name",
-                    "Give the changed study another name. The officers must approve it anew."));
-                break;
-            case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: false }
-                when new PersonQuota(State, study.Author, Now).Check(study.Plan) is { } full:
-                Refuse(sender, full);
-                break;
-            case Decision<SchedulerEvent>.Accepted { Events: var events }:
-                Record(events);
-                if (!events.IsEmpty)
-                    Effects.Info("Study {Study} of {Person} is proposed", study.Plan.Name, study.Author);
-                Effects.Send(sender, new SchedulerProtocol.Accepted(study.Plan.Name, WasNew: !events.IsEmpty));
-                Relay.AskAnew(study.Hash, study);
-                break;
+            Record(new SchedulerEvent.StudyProposed(Now, study));
+            Effects.Info("Study {Study} of {Person} is proposed, in version {Version}", plan.Name, study.Author,
+                plan.Version);
         }
+        Effects.Send(sender, new SchedulerProtocol.Accepted(plan.Name, isNew));
+        Relay.AskAnew(study.Hash, study);
     }
 
     private void Submit(SchedulerProtocol.Submit submit, Peer sender)
@@ -520,7 +515,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     // A job that has failed or was aborted can be submitted again, or can release its newest model.
     private bool MayContinue(ScheduledJob job) =>
-        job.Stage != JobStage.Done && !State.FindStudy(job.Signed.Study)!.Plan.HasEnded(Now);
+        job.Stage != JobStage.Done && !State.FindNewest(job.Signed).Plan.HasEnded(Now);
 
     private void DeleteUnneeded(IEnumerable<ScheduledJob> jobs)
     {

@@ -37,11 +37,15 @@ public static class SchedulerProtocol
     /// <summary>Scheduler → requester. In the order of their proposal.</summary>
     public sealed record Studies(ImmutableArray<StudyView> All);
 
+    /// <param name="Versions">Oldest first. The answers are about the last one.</param>
     /// <param name="Answers">A hospital without an entry has not answered since the hub's start.</param>
     /// <param name="Away">The hospitals that could not be asked now. Their answers may be old.</param>
     public sealed record StudyView(
-        SignedStudy Study, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers,
-        ImmutableArray<HospitalId> Away, DateTimeOffset ProposedAt);
+        ImmutableArray<SchedulerEvent.StudyProposed> Versions,
+        ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers, ImmutableArray<HospitalId> Away)
+    {
+        public SignedStudy Study => Versions[^1].Study;
+    }
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
     public sealed record DatasetsWanted;
@@ -106,7 +110,7 @@ public static class SchedulerProtocol
         /// <summary>How long an open round waits for an absent hospital.</summary>
         public TimeSpan Patience { get; init; }
 
-        /// <summary>In the order of their proposal.</summary>
+        /// <summary>All versions of all studies, in the order of their proposal.</summary>
         public ImmutableArray<SignedStudy> Studies { get; init; } = [];
 
         /// <summary>The newest heads that the hub has seen of the hospitals' privacy ledgers.</summary>

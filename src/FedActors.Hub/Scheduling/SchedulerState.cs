@@ -70,7 +70,7 @@ public sealed record SchedulerState
 
     public ImmutableList<ScheduledJob> Jobs { get; private init; } = [];
 
-    /// <summary>In the order of their proposal.</summary>
+    /// <summary>All versions of all studies, in the order of their proposal.</summary>
     public ImmutableList<SchedulerEvent.StudyProposed> Proposals { get; private init; } = [];
 
     /// <inheritdoc cref="Proposals"/>
@@ -94,15 +94,11 @@ public sealed record SchedulerState
 
     public SignedStudy? FindStudy(Digest hash) => Studies.FirstOrDefault(study => study.Hash == hash);
 
-    /// <summary>Accepts a new study. The same study again changes nothing.</summary>
-    public Decision<SchedulerEvent> DecidePropose(SignedStudy study, DateTimeOffset now)
-    {
-        if (FindStudy(study.Hash) is not null)
-            return Decision<SchedulerEvent>.Accept();
-        return Studies.Any(known => known.Plan.Name == study.Plan.Name)
-            ? Decision<SchedulerEvent>.Reject($"There is another study '{study.Plan.Name}' already.")
-            : Decision<SchedulerEvent>.Accept(new SchedulerEvent.StudyProposed(now, study));
-    }
+    /// <summary>Oldest first; empty if no study has this name.</summary>
+    public List<SignedStudy> ListVersions(string name) => [.. Studies.Where(study => study.Plan.Name == name)];
+
+    /// <summary>The newest version of a job's study.</summary>
+    public SignedStudy FindNewest(SignedJob job) => ListVersions(FindStudy(job.Study)!.Plan.Name)[^1];
 
     /// <summary>
     /// Accepts a new job. If the same job is submitted again, a failed or aborted job continues. A job that waits,
@@ -271,10 +267,10 @@ public sealed record SchedulerState
         LastEndedName = snapshot.LastEnded,
     };
 
-    private static bool IsClosed(ScheduledJob job, Digest study, Digest key) =>
-        job.Signed.Study == study && !job.Readers.Contains(key);
+    private bool IsClosed(ScheduledJob job, Digest study, Digest key) =>
+        !job.Readers.Contains(key) && job.Signed.Job.Terms.Study == FindStudy(study)?.Plan.Name;
 
-    private static ScheduledJob AddReader(ScheduledJob job, SchedulerEvent.ReaderApproved approved) =>
+    private ScheduledJob AddReader(ScheduledJob job, SchedulerEvent.ReaderApproved approved) =>
         IsClosed(job, approved.Study, approved.Key) ? job with { Readers = job.Readers.Add(approved.Key) } : job;
 
     private SchedulerState Add(ScheduledJob job) =>

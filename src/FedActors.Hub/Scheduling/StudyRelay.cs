@@ -42,7 +42,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     {
         foreach (var partner in _partners.Values)
             partner.Answers.Remove(request);
-        foreach (var hospital in study.Plan.Hospitals.Where(IsAttached))
+        foreach (var hospital in ListConcerned(study).Where(IsAttached))
             Ask(hospital).FirstCurrent[request] = _questions;
         KeepPolling();
     }
@@ -147,8 +147,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private SortedSet<HospitalId> ListAwaited()
     {
         var awaited = new SortedSet<HospitalId>();
-        foreach (var study in scheduler.State.Studies.Where(study => !study.Plan.HasEnded(scheduler.Now)))
-            awaited.UnionWith(study.Plan.Hospitals.Where(hospital => !FindPartner(hospital).Has(study.Hash)));
+        foreach (var study in scheduler.State.Studies.Where(study => !study.Plan.IsPastLastDay(scheduler.Now)))
+            awaited.UnionWith(ListConcerned(study).Where(hospital => !FindPartner(hospital).Has(study.Hash)));
         foreach (var launcher in scheduler.Unfinished.Where(launcher => !launcher.Job.IsPaused))
         {
             var signed = launcher.Job.Signed;
@@ -164,11 +164,11 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private OrderedDictionary<Digest, StudyProtocol.IQuestion> ListRequests(HospitalId hospital)
     {
         var requests = new OrderedDictionary<Digest, StudyProtocol.IQuestion>();
-        foreach (var study in scheduler.State.Studies.Where(study => study.Plan.Hospitals.Contains(hospital)))
+        foreach (var study in scheduler.State.Studies.Where(study => ListConcerned(study).Contains(hospital)))
             requests[study.Hash] = new StudyRelayed(study);
         foreach (var job in scheduler.Unfinished.Select(launcher => launcher.Job.Signed))
         {
-            if (requests.ContainsKey(job.Study))
+            if (scheduler.State.FindStudy(job.Study)!.Plan.Hospitals.Contains(hospital))
                 requests[job.Hash] = new JobRelayed(job);
         }
         return requests;
@@ -189,12 +189,24 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var partner = FindPartner(hospital);
         if (partner.Unknown.Add(request))
             partner.Answers.Remove(request);
+        if (relayed is StudyRelayed { Study: var study } && LacksEarlier(hospital, study))
+            return false;
         if (partner.Answers.GetValueOrDefault(request)?.IsFinal == true || !partner.Relayed.Add(request))
             return false;
         Effects.Tell(hospital, relayed);
         KeepPolling();
         return true;
     }
+
+    // A hospital refuses a version that is older than one it has. So it gets them in their order.
+    private bool LacksEarlier(HospitalId hospital, SignedStudy study) => scheduler.State.ListVersions(study.Plan.Name)
+        .TakeWhile(version => version != study).Where(version => ListConcerned(version).Contains(hospital))
+        .Any(version => !FindPartner(hospital).Has(version.Hash));
+
+    // A hospital also learns of the versions that have removed it.
+    private IEnumerable<HospitalId> ListConcerned(SignedStudy study) => scheduler.State.ListVersions(study.Plan.Name)
+        .Where(version => version.Plan.Version <= study.Plan.Version).SelectMany(version => version.Plan.Hospitals)
+        .Distinct();
 
     private void AddWaiting(WaitingPerson person)
     {
@@ -226,15 +238,16 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         return new SchedulerProtocol.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
     }
 
-    private SchedulerProtocol.Studies DescribeStudies() => new([.. scheduler.State.Proposals.Select(Describe)]);
+    private SchedulerProtocol.Studies DescribeStudies() =>
+        new([.. scheduler.State.Proposals.GroupBy(proposal => proposal.Study.Plan.Name).Select(Describe)]);
 
-    private SchedulerProtocol.StudyView Describe(SchedulerEvent.StudyProposed proposal)
+    private SchedulerProtocol.StudyView Describe(IEnumerable<SchedulerEvent.StudyProposed> versions)
     {
-        var study = proposal.Study;
+        var study = versions.Last().Study;
         var answered = study.Plan.Hospitals.Where(hospital => FindPartner(hospital).Answers.ContainsKey(study.Hash));
         var answers = answered.ToImmutableDictionary(
             hospital => hospital, hospital => _partners[hospital].Answers[study.Hash]);
-        return new SchedulerProtocol.StudyView(study, answers, study.Plan.Hospitals.RemoveAll(IsAttached), proposal.At);
+        return new SchedulerProtocol.StudyView([.. versions], answers, study.Plan.Hospitals.RemoveAll(IsAttached));
     }
 
     // A suspended hospital gets no message either.

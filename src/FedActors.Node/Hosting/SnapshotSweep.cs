@@ -27,6 +27,7 @@ internal sealed class SnapshotSweep(
     {
         _timer = clock.CreateTimer(_ => Sweep(), null, Interval, Interval);
         hospital.ClockWatch.Changed += SweepSoon;
+        hospital.StudyEnded += SweepSoon;
         SweepSoon();
         return Task.CompletedTask;
     }
@@ -38,6 +39,7 @@ internal sealed class SnapshotSweep(
         if (_timer is null)
             return;
         hospital.ClockWatch.Changed -= SweepSoon;
+        hospital.StudyEnded -= SweepSoon;
         await _timer.DisposeAsync();
         Sweep();
     }

@@ -336,7 +336,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     {
         var check = $"study {study.Plan.Name}";
         var verdict = study.FindVerdict(clock.GetUtcNow());
-        if (verdict == Protocol.Studies.Verdict.Pending)
+        if (verdict == Protocol.Studies.Verdict.Pending || study.Amendment is not null)
             Add(check, "waits for the data officer");
         if (verdict != Protocol.Studies.Verdict.Approved)
             return;

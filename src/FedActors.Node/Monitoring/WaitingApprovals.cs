@@ -1,6 +1,5 @@
 using FedActors.Hospital.Officer;
 using FedActors.Node.Configuration;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Node.Monitoring;
 
@@ -23,11 +22,14 @@ internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INee
             ? $"Open https://{address}/"
             : "Run 'fedactors console --config NODE.conf'.";
         var name = review.Plan.Name;
-        if (review.Verdict == Verdict.Pending)
-            yield return new Need(Study, name, review.Study.ReceivedAt,
-                $"Study {name} of {review.Study.Signed.Author} waits for the data officer. {advice}");
+        if (review.NeedsDecision)
+            yield return new Need(Study, name, review.Study.Versions[^1].At,
+                $"Study {name} of {review.Study.Newest.Author} waits for the data officer. {advice}");
         foreach (var job in review.Waiting)
             yield return new Need(Job, job.Name, job.ReceivedAt,
                 $"The job {job.Name} of {job.Signed.Author} waits for the data officer. {advice}");
+        foreach (var job in review.Held)
+            yield return new Need(Job, job.Name, job.Held!.At,
+                $"The result of job {job.Name} waits for the data officer. {advice}");
     }
 }

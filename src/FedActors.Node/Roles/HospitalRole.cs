@@ -3,7 +3,9 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
+using FedActors.Analyses.Formulas;
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Queries;
@@ -118,6 +120,9 @@ internal sealed class HospitalRole : IRole
         return Task.CompletedTask;
     }
 
+    /// <summary>A new version has ended a study at this hospital.</summary>
+    public event Action? StudyEnded;
+
     public async ValueTask DisposeAsync()
     {
         _hub?.Dispose();
@@ -140,6 +145,8 @@ internal sealed class HospitalRole : IRole
             Studies = new SiteStudies(Book, new StudyReader(_plan.Analyses.Create), _clock)
             {
                 ListDatasets = ListDatasets,
+                FindObstacle = study => StudyColumns.FindObstacle(study, ListDatasets()),
+                OnEnded = () => StudyEnded?.Invoke(),
             },
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
@@ -175,11 +182,11 @@ internal sealed class HospitalRole : IRole
         return system.ActorOf(HubConnection.Props(settings, agent, downloads), "connection");
     }
 
-    private void KeepResult(string job, ImmutableArray<byte> result)
+    private void KeepResult(string job, JobOutcome outcome)
     {
         try
         {
-            new KeptResults(_plan.Data).Keep(job, result.AsSpan());
+            new KeptResults(_plan.Data).Keep(job, outcome);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -93,7 +93,7 @@ public static class JobFaults
 
     /// <summary>The hub or a hospital knows another study with this name. Nobody can change a proposed study, because
     /// officers may have read it.</summary>
-    /// <remedy>Propose the changed study under another name.</remedy>
+    /// <remedy>To change your own study, run <c>fedactors study amend</c>. Else choose another name.</remedy>
     public static readonly FaultNumber StudyNameTaken = new(8102, ExitCode.BadInput);
 
     /// <summary>No current researcher in the members file has signed this study or job. The person is revoked or has a
@@ -107,12 +107,12 @@ public static class JobFaults
     public static readonly FaultNumber NotInStudy = new(8104, ExitCode.Refused);
 
     /// <summary>The job reads another dataset or other columns than its study lists, or it has noise and the study has
-    /// no budget. No officer can approve such a job.</summary>
-    /// <remedy>Change the job, or propose a wider study under another name.</remedy>
+    /// no budget, or it gives one of the study's names another meaning. No officer can approve such a job.</summary>
+    /// <remedy>Change the job, or widen the study with <c>fedactors study amend</c>.</remedy>
     public static readonly FaultNumber JobBeyondStudy = new(8105, ExitCode.Refused);
 
-    /// <summary>The study, or a job that it has not planned, waits for a hospital's data officer. An approved study
-    /// waits again if one of its people or hospitals has a new key. The job begins by itself after the
+    /// <summary>The study, an amendment, or a job beyond the vocabulary waits for a hospital's data officer. An
+    /// approved study waits again if one of its people or hospitals has a new key. The job begins by itself after the
     /// decision.</summary>
     /// <remedy>Ask the officers that <c>fedactors study show</c> or <c>fedactors job show</c> names. They run
     /// <c>fedactors study show NAME --config NODE.conf</c>.</remedy>
@@ -120,7 +120,7 @@ public static class JobFaults
 
     /// <summary>The study's jobs with noise would together cost more than its <c>privacy</c> section allows. Planned
     /// jobs keep their share, even before they run.</summary>
-    /// <remedy>Lower the job's epsilon or delta, or propose a new study.</remedy>
+    /// <remedy>Lower the job's epsilon or delta, or amend the study.</remedy>
     public static readonly FaultNumber StudyBudgetSpent = new(8109, ExitCode.Refused);
 
     /// <summary>The hub offered a round that differs from what the researcher signed: another plan, or hospitals

@@ -10,19 +10,31 @@ public static class StudyFaults
 
     /// <summary>A data officer has refused the study or the job, or the hospital has withdrawn. The message holds the
     /// officer's reason.</summary>
-    /// <remedy>Talk to the officer. To go on without this hospital, propose a changed study under another
-    /// name.</remedy>
+    /// <remedy>Talk to the officer. To go on without this hospital or a column, run <c>fedactors study amend</c>.
+    /// </remedy>
     public static readonly FaultNumber ApprovalRefused = new(8107, ExitCode.Refused);
 
-    /// <summary>The study's last day is over. Nothing more leaves a hospital for it. Its results can still be
-    /// exported.</summary>
+    /// <summary>The study's last day is over, or its researchers have retracted it. Nothing more leaves a hospital for
+    /// it. Its results can still be exported.</summary>
     /// <remedy>Propose a new study.</remedy>
     public static readonly FaultNumber StudyEnded = new(8108, ExitCode.Refused);
 
     /// <summary>A job of this name has begun with other settings, another start or other patients. Two answers under one
     /// approval could reveal their difference.</summary>
-    /// <remedy>Give the job another name. Without noise, it then needs the officers' decision.</remedy>
+    /// <remedy>After a renewal, run a planned job again with the same command. Give any other job another name.
+    /// </remedy>
     public static readonly FaultNumber JobRunsOnce = new(8110, ExitCode.Refused);
+
+    /// <summary>An amendment changes something that a study must keep: its dataset, or the meaning of a name. Or it
+    /// changes nothing.</summary>
+    /// <remedy>Give a changed variable or population a new name. For another dataset, propose a new study.</remedy>
+    public static readonly FaultNumber AmendmentImpossible = new(8130, ExitCode.BadInput);
+
+    /// <summary>A warning. A hospital has replaced its data since this result, or a hospital that is away may have.
+    /// </summary>
+    /// <remedy>Do not mix this result with newer ones. <c>job run</c> and <c>study run</c> repeat a planned job without
+    /// noise by themselves. Give any other job a new name.</remedy>
+    public static readonly FaultNumber ResultOutdated = new(8131, ExitCode.Done);
 
     /// <summary>A hospital computed another result from the job's sums than the hub did, and has signed that.</summary>
     /// <remedy>Do not use the result. Check that the hub and the hospital run the same version of FedActors. If they

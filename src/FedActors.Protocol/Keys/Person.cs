@@ -8,6 +8,12 @@ namespace FedActors.Protocol.Keys;
 /// <param name="Name">A plain name. No other member has it.</param>
 public sealed record Person(string Name, Role Role, SitePublicKey Key)
 {
+    /// <summary>As the office has recorded it; may be empty.</summary>
+    public string FullName { get; init; } = "";
+
+    /// <inheritdoc cref="FullName"/>
+    public string Institution { get; init; } = "";
+
     /// <summary>Hospitals encrypt results to this key. Only a researcher has one.</summary>
     public ReaderKey? Reader { get; init; }
 }

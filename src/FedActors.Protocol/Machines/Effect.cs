@@ -32,7 +32,6 @@ public abstract record Effect
 /// <summary>The level of a line in the log.</summary>
 public enum Severity
 {
-    Debug,
     Info,
     Warning,
     Error,

@@ -34,9 +34,6 @@ public sealed class ReactionBuilder
 
     public void Stop(Peer peer) => Add(new Effect.Stop(peer));
 
-    public void Debug(string template, params ImmutableArray<object?> values) =>
-        Add(new Effect.Log(Severity.Debug, template, values));
-
     public void Info(string template, params ImmutableArray<object?> values) =>
         Add(new Effect.Log(Severity.Info, template, values));
 

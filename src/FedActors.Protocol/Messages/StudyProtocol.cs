@@ -48,6 +48,15 @@ public static class StudyProtocol
     /// <summary>A dataset of a hospital, with its dictionary.</summary>
     public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> Columns);
 
+    /// <summary>What has become of a study at one hospital.</summary>
+    /// <param name="JobsLeft">The exploring jobs that could still run without a decision.</param>
+    /// <param name="Reviews">Whether the officer sees each result before the researchers do.</param>
+    /// <param name="Outdated">The jobs that have read an earlier snapshot, as STUDY.JOB.</param>
+    /// <param name="Held">The jobs whose result waits for the officer.</param>
+    public sealed record StudyUse(
+        SignedSnapshot Snapshot, int JobsLeft, bool Reviews, ImmutableArray<string> Outdated,
+        ImmutableArray<string> Held);
+
     /// <summary>What a hospital says about one study or job.</summary>
     /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
     public sealed record Answer(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
@@ -59,6 +68,9 @@ public static class StudyProtocol
         /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.
         /// </summary>
         public ImmutableArray<Digest> Readers { get; init; } = [];
+
+        /// <summary>For a study that the hospital has ever approved; else null.</summary>
+        public StudyUse? Use { get; init; }
 
         /// <summary>Whether only a new decision or a new request can change the answer.</summary>
         public bool IsFinal => Verdict is Verdict.Refused or Verdict.Withdrawn or Verdict.Ended;

@@ -56,6 +56,11 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
             throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
     }
 
+    /// <summary>The job as a study plans it, if this is a later run of it. Else this job.</summary>
+    public CompiledJob FirstRun => JobRun.Parse(Terms.Name) is { Number: > 1 } run ? Rename(run.Job) : this;
+
+    public CompiledJob Rename(string name) => this with { Terms = Terms with { Name = name } };
+
     /// <summary>The same job in this study.</summary>
     public CompiledJob Within(string study) => this with { Terms = Terms with { Study = study } };
 

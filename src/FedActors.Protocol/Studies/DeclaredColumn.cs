@@ -6,13 +6,16 @@ namespace FedActors.Protocol.Studies;
 public enum ColumnType { Number = 1, Category = 2, Boolean = 3, File = 4 }
 
 /// <summary>One entry of a dictionary. A consortium agrees on it once, and it is public.</summary>
-public sealed record DeclaredColumn(string Name, ColumnType Type)
+public record DeclaredColumn(string Name, ColumnType Type)
 {
     /// <summary>For a number: jobs may cut the column at multiples of this. Null: they cannot cut it.</summary>
     public double? Step { get; init; }
 
     /// <summary>For a category: its values. The first is the reference.</summary>
     public ImmutableArray<string> Values { get; init; } = [];
+
+    /// <summary>For a category: what each value means, for people. Empty if the values say it.</summary>
+    public ImmutableArray<string> Labels { get; init; } = [];
 
     public string Unit { get; init; } = "";
 
@@ -35,7 +38,7 @@ public sealed record DeclaredColumn(string Name, ColumnType Type)
     public IEnumerable<string> ListDifferences(DeclaredColumn other) =>
         ListKeys().Except(other.ListKeys()).Select(key => key.Key);
 
-    public override string ToString() => $"{Name}: "
+    public sealed override string ToString() => $"{Name}: "
         + string.Join(", ", ListKeys().Where(key => key.Value.Length > 0).Select(key => $"{key.Key} {key.Value}"));
 
     private OrderedDictionary<string, string> ListKeys() => new()

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
@@ -5,5 +6,16 @@ namespace FedActors.Protocol.Studies;
 /// <summary>
 /// Why a hospital answers a job: a named person signed it, within a study that the hospital approved.
 /// </summary>
+/// <param name="Study">The version that the job names.</param>
 /// <param name="Snapshot">The SHA-256 of the study's rows. It never leaves the hospital.</param>
-public sealed record Permit(SignedStudy Study, SignedJob Job, Digest Snapshot);
+public sealed record Permit(SignedStudy Study, SignedJob Job, Digest Snapshot)
+{
+    /// <summary>The public name of these rows.</summary>
+    public SnapshotName SnapshotName { get; init; } = SnapshotName.None;
+
+    /// <summary>The people who may read the result now. An amendment can have changed them.</summary>
+    public ImmutableArray<string> Readers { get; init; } = Study.Plan.People;
+
+    /// <summary>Whether a session under the other permit of this job can go on.</summary>
+    public bool IsSameAs(Permit other) => Snapshot == other.Snapshot && Readers.SequenceEqual(other.Readers);
+}

@@ -24,6 +24,9 @@ public enum ResultVerdict
 public sealed record ResultAnswer(
     HospitalId Hospital, ResultVerdict Verdict, string Detail, Digest Link, Signature Signature)
 {
+    /// <summary>The hospital's data in this result.</summary>
+    public SnapshotName Snapshot { get; init; } = SnapshotName.None;
+
     public static ResultAnswer WithoutSignature(HospitalId hospital, string reason) =>
         new(hospital, ResultVerdict.Unsigned, reason, Link: default, Signature: default);
 
@@ -50,6 +53,6 @@ public sealed record ResultAnswer(
     public bool IsGenuine(SignedStudy study, Digest claim, Roster roster) =>
         study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verifies(Hash(claim), Signature) == true;
 
-    private Digest Hash(Digest claim) => new CanonicalWriter("FA/result-answer/v1")
+    private Digest Hash(Digest claim) => Snapshot.WriteTo(new CanonicalWriter("FA/result-answer/v2"))
         .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
 }

@@ -15,6 +15,15 @@ public sealed record ResultEvidence(
     public ImmutableArray<HospitalId> List(ResultVerdict verdict) =>
         [.. Answers.Where(answer => answer.Verdict == verdict).Select(answer => answer.Hospital)];
 
+    /// <summary>Names the data that the hospitals have signed, in a sentence.</summary>
+    public string DescribeData()
+    {
+        var snapshots = Answers.Where(answer => answer.Verdict != ResultVerdict.Unsigned)
+            .GroupBy(answer => answer.Snapshot)
+            .Select(same => $"{same.Key} at {string.Join(", ", same.Select(answer => answer.Hospital))}");
+        return $"The data of study {Claim.Study.Plan.Name}: {string.Join("; ", snapshots)}.";
+    }
+
     /// <summary>Checks every signature of a person or a hospital.</summary>
     /// <param name="roster">Read from <see cref="Members"/>, under a fingerprint that the reader trusts.</param>
     /// <param name="formerKeys">The revoked or replaced keys of a person. A study may outlast its author's key. The

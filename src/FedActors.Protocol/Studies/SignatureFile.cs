@@ -11,7 +11,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 {
     public const string Name = "signatures.json";
 
-    private const string CurrentSchema = "fedactors.signatures/3";
+    private const string CurrentSchema = "fedactors.signatures/4";
 
     internal static readonly JsonSerializerOptions Json = new()
     {

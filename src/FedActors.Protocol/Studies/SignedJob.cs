@@ -6,7 +6,7 @@ using FedActors.Protocol.Keys;
 namespace FedActors.Protocol.Studies;
 
 /// <summary>A job as a researcher has submitted it.</summary>
-/// <param name="Study">The <see cref="SignedStudy.Hash"/> of the job's study.</param>
+/// <param name="Study">The <see cref="SignedStudy.Hash"/> of the study's version at the job's first submission.</param>
 /// <param name="NeedsAll">Whether every sum must hold all hospitals of the study. All hospitals must follow the same
 /// rule. Otherwise some could repeat a sum without the others, and the difference would be the others' vectors.</param>
 /// <param name="Author">The person who signed.</param>
@@ -16,6 +16,10 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
 
     /// <summary>Of <see cref="ComputeHash"/>.</summary>
     public Signature Signature { get; init; }
+
+    /// <summary>For a later run of a planned job: the hospitals' renewals. They prove themselves, so the job's hash
+    /// leaves them out.</summary>
+    public ImmutableArray<SignedSnapshot> Snapshots { get; init; } = [];
 
     /// <summary>As <see cref="ComputeHash"/>, but computed only once.</summary>
     public Digest Hash => Hashes.GetValue(this, job => new(job.ComputeHash())).Value;
@@ -35,7 +39,7 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
 
     public SignedJob SignedBy(SiteKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
-    /// <summary>Names the job. It covers everything but the signature.</summary>
+    /// <summary>Names the job. It covers everything but the signatures.</summary>
     public Digest ComputeHash()
     {
         var writer = new CanonicalWriter("FA/job/v3").Digest(Study).Digest(Job.Hash).Flag(NeedsAll).Text(Author);

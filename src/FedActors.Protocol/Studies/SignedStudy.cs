@@ -11,7 +11,7 @@ namespace FedActors.Protocol.Studies;
 /// <param name="Signature">Of <see cref="Hash"/>.</param>
 public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Author, Signature Signature)
 {
-    /// <summary>Names the study. It covers everything but the signature.</summary>
+    /// <summary>Names this version of the study. It covers everything but the signature.</summary>
     public Digest Hash => Hashes.GetValue(this, study => new(study.ComputeHash())).Value;
 
     private static readonly ConditionalWeakTable<SignedStudy, StrongBox<Digest>> Hashes = [];
@@ -28,10 +28,18 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     private Digest ComputeHash()
     {
-        var writer = new CanonicalWriter("FA/study/v2").Digest(Federation).Text(Author);
+        var writer = new CanonicalWriter("FA/study/v3").Digest(Federation).Text(Author);
         writer.Text(Plan.Name).Text(Plan.Purpose).Text(Plan.Ethics).Int32(Plan.Ends.DayNumber);
         writer.Hospitals(Plan.Hospitals).Text(Plan.Dataset);
-        foreach (var list in (ImmutableArray<string>[])[Plan.People, Plan.Columns])
+        writer.Int32(Plan.Version).Text(Plan.Reason).Flag(Plan.IsRetracted).Text(Plan.Title).Int32(Plan.Explore.Jobs);
+        writer.Text(Plan.Legal.Controller).Text(Plan.Legal.Basis).Text(Plan.Legal.Permit).Text(Plan.Legal.Contact);
+        foreach (var list in (ImmutableArray<Definition>[])[Plan.Variables, Plan.Populations])
+        {
+            writer.Int32(list.Length);
+            foreach (var definition in list)
+                definition.WriteTo(writer);
+        }
+        foreach (var list in (ImmutableArray<string>[])[Plan.People, Plan.Columns, Plan.Explore.Analyses])
         {
             writer.Int32(list.Length);
             foreach (var text in list)

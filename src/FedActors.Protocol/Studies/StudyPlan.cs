@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Studies;
 
 /// <summary>What a data officer approves: who may ask what, of which patients, and until when.</summary>
-/// <param name="Name">Letters, digits, '-' and '_'. A changed study needs another name.</param>
+/// <param name="Name">Letters, digits, '-' and '_'. All versions of a study have the same name.</param>
 /// <param name="Ethics">The reference of the ethics vote, as the researcher gives it.</param>
 /// <param name="Ends">The last day on which anything may leave a hospital, in UTC.</param>
 /// <param name="People">The researchers who may run jobs and read their results, sorted.</param>
@@ -19,6 +20,27 @@ public sealed record StudyPlan(
     ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns,
     ImmutableArray<CompiledJob> Jobs, PrivacyBudget? Budget = null)
 {
+    /// <summary>From 1. Each amendment has a higher number.</summary>
+    public int Version { get; init; } = 1;
+
+    /// <summary>Why the researcher has made this version; empty for the first.</summary>
+    public string Reason { get; init; } = "";
+
+    /// <summary>Whether this version ends the study at once.</summary>
+    public bool IsRetracted { get; init; }
+
+    /// <summary>For people; may be empty.</summary>
+    public string Title { get; init; } = "";
+
+    public LegalFacts Legal { get; init; } = new("", "", "", "");
+
+    /// <summary>Each can use the study's columns, and the variables before it.</summary>
+    public ImmutableArray<Definition> Variables { get; init; } = [];
+
+    public ImmutableArray<Definition> Populations { get; init; } = [];
+
+    public Exploration Explore { get; init; } = new([], Jobs: 0);
+
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
     public bool Covers(string column) =>
         Columns.Any(own => own.EndsWith('*')
@@ -26,8 +48,28 @@ public sealed record StudyPlan(
             : column.Equals(own, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
-    public int Length =>
-        Jobs.Sum(job => job.Length) + Columns.Concat(People).Append(Ethics).Sum(text => text.Length);
+    public int Length => Jobs.Sum(job => job.Length) + Variables.Concat(Populations).Sum(one => one.Length)
+        + Columns.Concat(People).Concat(Explore.Analyses).Append(Ethics).Sum(text => text.Length);
 
-    public bool HasEnded(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
+    public bool HasEnded(DateTimeOffset now) => IsRetracted || IsPastLastDay(now);
+
+    public bool IsPastLastDay(DateTimeOffset now) => DateOnly.FromDateTime(now.UtcDateTime) > Ends;
+
+    /// <summary>The word for a hospital's verdict about this version.</summary>
+    public string NameVerdict(Verdict verdict) =>
+        IsRetracted && verdict == Verdict.Ended ? "retracted" : EnumText.Of(verdict);
+
+    /// <summary>Why the study <see cref="HasEnded"/>, in a sentence.</summary>
+    public string DescribeEnd() =>
+        IsRetracted ? "Its researchers have retracted the study." : $"The study ended on {Ends:yyyy-MM-dd}.";
 }
+
+/// <summary>What the researcher states about the law. Nobody checks it. Each text may be empty.</summary>
+/// <param name="Controller">Who is responsible for the processing.</param>
+/// <param name="Permit">The reference of an authority's permit, or of an agreement.</param>
+public sealed record LegalFacts(string Controller, string Basis, string Permit, string Contact);
+
+/// <summary>The jobs without noise that may run without having been planned, if they stay within the study's columns,
+/// variables and populations.</summary>
+/// <param name="Jobs">For all versions of the study together.</param>
+public sealed record Exploration(ImmutableArray<string> Analyses, int Jobs);

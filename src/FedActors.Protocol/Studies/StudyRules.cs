@@ -12,9 +12,13 @@ public static class StudyRules
     /// <summary>The most characters in the name of a column.</summary>
     public const int LongestColumn = 200;
 
+    /// <summary>The most jobs of one study, planned or not.</summary>
+    public const int MostJobs = 1000;
+
     private const int LongestName = 40;
     private const int MostColumns = 2000;
     private const int MostPlanned = 100;
+    private const int MostDefinitions = 500;
 
     /// <summary>Whether a study may have this name. A dot separates it from a job's name.</summary>
     public static bool IsName(string name) =>
@@ -30,6 +34,8 @@ public static class StudyRules
             if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
                 yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
         }
+        foreach (var fault in CheckWords(plan).Concat(CheckVocabulary(plan)))
+            yield return fault;
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
             yield return OutOfRange(
                 "people", $"List the researchers by their names, among them {PeerText.Safe(study.Author)}.");
@@ -52,4 +58,31 @@ public static class StudyRules
 
     public static Fault OutOfRange(string key, string fix) =>
         new(InputFaults.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
+
+    private static IEnumerable<Fault> CheckWords(StudyPlan plan)
+    {
+        var (controller, basis, permit, contact) = plan.Legal;
+        if (plan.Title.Length > LongestColumn)
+            yield return OutOfRange("title", $"Write at most {LongestColumn} characters.");
+        if (((string[])[controller, basis, permit, contact]).Any(text => text.Length > PeerText.Longest))
+            yield return OutOfRange("legal", $"Write at most {PeerText.Longest} characters in each text.");
+        var lacksReason = plan.Version > 1 && string.IsNullOrWhiteSpace(plan.Reason);
+        if (plan.Version < 1 || lacksReason || plan.Reason.Length > PeerText.Longest)
+            yield return OutOfRange("reason", $"Say in 1 to {PeerText.Longest} characters why the study changes.");
+    }
+
+    private static IEnumerable<Fault> CheckVocabulary(StudyPlan plan)
+    {
+        foreach (var (key, list) in new[] { ("variables", plan.Variables), ("populations", plan.Populations) })
+        {
+            var isTooLong =
+                list.Any(one => Math.Max(one.Name.Length, one.Label.Length + one.Unit.Length) > LongestColumn);
+            var names = list.Select(one => one.Name).Distinct(StringComparer.OrdinalIgnoreCase).Count();
+            if (list.Length > MostDefinitions || names < list.Length || isTooLong)
+                yield return OutOfRange(key, $"Define up to {MostDefinitions}, each with its own name. A name or a "
+                    + $"label has at most {LongestColumn} characters.");
+        }
+        if (plan.Explore.Jobs is < 0 or > MostJobs || !plan.Explore.Analyses.All(HospitalId.IsPlain))
+            yield return OutOfRange("explore", $"Name analyses, and up to {MostJobs} jobs.");
+    }
 }

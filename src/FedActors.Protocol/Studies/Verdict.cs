@@ -16,6 +16,6 @@ public enum Verdict
     /// <summary>The hospital had approved the study, and has left it.</summary>
     Withdrawn = 5,
 
-    /// <summary>The study's last day is over.</summary>
+    /// <summary>The study's last day is over, it is retracted, or it no longer names the hospital.</summary>
     Ended = 6,
 }

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Scoring;
@@ -26,6 +28,8 @@ public static class PaperTables
         ["nullLogLikelihood"] = "Log-likelihood without terms",
         ["aic"] = "AIC",
         ["events"] = "Events",
+        ["hospitalSd"] = "Standard deviation between hospitals",
+        ["residualSd"] = "Standard deviation within hospitals",
     };
 
     /// <summary>Empty for a training, whose report has other tables.</summary>
@@ -34,27 +38,22 @@ public static class PaperTables
         if (result.Analysis == TrainKind.Key)
             return [];
         if (result.Analysis == DescribeKind.Key)
-            return [DescriptionTable.Write(result)];
+            return [result.Description is null ? NoisyTable.Write(result) : DescriptionTable.Write(result)];
         if (result.Analysis is not (RegressionKind.Key or SurvivalKind.Key or ValidateKind.Key))
             return ListPlainly(result);
 
+        var effects = new ResultEffects(result);
         // The main answer comes first.
         TextTable?[] tables = result.Formula is null
             ? [WriteMetrics(result), WriteTerms(result)]
             :
             [
-                WriteTerms(result), WriteCurves(result), WriteTests(result), WriteLogRank(result), WriteMetrics(result),
-                WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
+                effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
+                WriteMissing(result), WriteCurves(result), WriteTests(result), WriteLogRank(result),
+                WriteMetrics(result), WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
             ];
         return tables.OfType<TextTable>();
     }
-
-    /// <summary>An estimate and its interval, as ratios if the result has them.</summary>
-    internal static string WriteEffect(JobResult result, double estimate, double low, double high) =>
-        result.Ratio is null
-        ? WriteInterval(estimate, new Interval(low, high), value => WriteEstimate(value, high - low))
-        : WriteInterval(
-            Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
 
     // An analysis without a presentation of its own shows all that it has published.
     private static IEnumerable<TextTable> ListPlainly(JobResult result)
@@ -76,30 +75,6 @@ public static class PaperTables
     private static string WritePlainly(double value) =>
         double.IsInteger(value) ? ResultText.Count(value) : ResultText.Short(value, digits: 4);
 
-    // The interval decides the digits.
-    private static string WriteEstimate(double value, double width) => width is > 1e-6 and < 1e9
-        ? ResultText.Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width)))
-        : ResultText.Short(value);
-
-    // Three digits, or two decimals below 1. A narrow interval, as for one year or one mmHg, needs more.
-    private static string WriteRatio(double ratio, double width)
-    {
-        if (ratio is not (> 1e-4 and < 1e4))
-            return ResultText.Short(ratio);
-        var usual = ratio < 0.1 ? 1 - Math.Floor(Math.Log10(ratio)) : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));
-        var needed = width > 1e-9 ? Math.Ceiling(-Math.Log10(ratio * width / 4)) : 0;
-        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(usual, needed)));
-    }
-
-    private static string WriteInterval(double value, Interval? interval, Func<double, string> write)
-    {
-        if (!double.IsFinite(value))
-            return ResultText.None;
-        return ResultText.Between(interval, write) is { Length: > 0 } ends ? $"{write(value)} ({ends})" : write(value);
-    }
-
-    private static string NameEffect(JobResult result) => $"{ResultText.Capital(result.Ratio ?? "estimate")} (95 % CI)";
-
     private static TextTable? WriteTerms(JobResult result)
     {
         if (result.Terms.IsEmpty)
@@ -108,7 +83,7 @@ public static class PaperTables
         if (result.Formula is not null)
             return table;
         return new TextTable(
-            "calibration-table", "Calibration", ["", NameEffect(result)], [.. table.Rows.Select(row => row[..2])])
+            "calibration-table", "Calibration", ["", EffectText.Name(result)], [.. table.Rows.Select(row => row[..2])])
         {
             Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
         };
@@ -116,19 +91,39 @@ public static class PaperTables
 
     private static TextTable WriteEstimates(JobResult result)
     {
-        var rows = result.Terms.Select(term => new[] { term.Name, WriteTerm(term), ResultText.PValue(term.P) });
-        var title = result.FindTable("balance") is null ? "Estimates" : "Estimates, weighted by the propensity score";
-        var hasBaseline = result.Ratio is not null && result.Terms[0].Name == "(Intercept)";
-        return new TextTable("estimates", title, ["Term", NameEffect(result), "p"], [.. rows])
+        var rows = result.Terms.Select(
+            string[] (term) => [result.Label(term.Name), EffectText.Write(result, term), ResultText.PValue(term.P)]);
+        var title = result.FindRole(ResultRoles.Outcome) is { Length: > 0 } outcome
+            ? $"The model of “{outcome}”"
+            : "Estimates";
+        var method = result switch
         {
-            Note = "An estimate is for one unit of its column. A category is compared with its reference. "
-                + (hasBaseline ? "The intercept is no ratio, but the baseline. " : "")
-                + "A dash stands for a number that does not exist.",
+            _ when result.FindTable("balance") is not null => ", weighted by the propensity score",
+            _ when result.FindTable("imputation") is not null => ", with imputed values",
+            _ when result.FindTable("fit")?.Rows[0].Labels is ["hospitalSd"] => ", with a random intercept",
+            _ => "",
         };
-
-        string WriteTerm(JobResult.Term term) =>
-            WriteEffect(result, term.Estimate ?? double.NaN, term.Low ?? double.NaN, term.High ?? double.NaN);
+        var hasBaseline = result.Ratio is not null && result.ListSlopes().Count() < result.Terms.Length;
+        var hasDash = result.Terms.Any(term => term.P is null);
+        string[] notes =
+        [
+            "A number’s estimate is for one unit, unless its row names another step.",
+            hasBaseline ? "A row of the baseline, such as an intercept, is no ratio." : "",
+            result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise.",
+            !hasDash ? "" : "A dash stands for a number that "
+                + $"{(result.Privacy.Epsilon is null ? "does not exist" : "the noise hides")}.",
+            "CI: confidence interval.",
+        ];
+        return new TextTable("estimates", title + method, ["Term", EffectText.Name(result), "p"], [.. rows])
+        {
+            Note = string.Join(' ', notes.Where(note => note.Length > 0)),
+        };
     }
+
+    private static TextTable? WriteMissing(JobResult result) => result.FindTable("missing") is { Rows.IsEmpty: false }
+        ? Write(result, "missing", "Imputed values", ["Variable", "Patients, n (%)"], values =>
+            [$"{ResultText.Count(values[0])} ({ResultText.Fixed(100 * values[0] / result.Patients!.Used, 1)})"])
+        : null;
 
     private static TextTable? WriteTests(JobResult result)
     {
@@ -136,7 +131,8 @@ public static class PaperTables
             return null;
         var rows = tests.Select(test => new[]
         {
-            test.Name, $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}",
+            ResultText.Capital(result.NameParts(test.Name)),
+            $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}",
             test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}",
             ResultText.PValue(test.P),
         });
@@ -148,18 +144,21 @@ public static class PaperTables
         };
     }
 
+    /// <summary>A metric with its interval.</summary>
+    internal static string WriteMetric(Metrics metrics, Metric metric) =>
+        ResultText.WithInterval(
+            metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value));
+
     private static TextTable? WriteMetrics(JobResult result)
     {
         if (result.Metrics is not { } metrics)
             return null;
-        var rows = metrics.ListLeading().Select(metric => new[]
-        {
-            MetricInfo.Of(metric).Name,
-            WriteInterval(metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value)),
-        }).ToList();
-        if (metrics is { Brier: { } brier, PredictedRisk: { } predicted, ObservedRisk: { } observed })
-        {
+        var rows = metrics.ListLeading()
+            .Select(string[] (metric) => [MetricInfo.Of(metric).Name, WriteMetric(metrics, metric)]).ToList();
+        if (metrics.Brier is { } brier)
             rows.Add(["Brier score", ResultText.Number(brier)]);
+        if (metrics is { PredictedRisk: { } predicted, ObservedRisk: { } observed })
+        {
             rows.Add(["Mean predicted risk", ResultText.Percent(predicted)]);
             rows.Add(["Observed risk", ResultText.Percent(observed)]);
             rows.Add(["Observed over expected", ResultText.Ratio(observed / predicted)]);
@@ -181,16 +180,17 @@ public static class PaperTables
         var rows = times.Index().Where(time => (times.Count - 1 - time.Index) % every == 0)
             .Select(string[] (time) =>
                 [ResultText.Short(time.Item, 6), .. curves.Select(curve => WritePoint(curve, time.Index))]);
-        var title = curves[0].Name == "survival" ? "Survival" : "Cumulative incidence";
+        var title = Figures.NameShare(result, curves[0]);
         return new TextTable(
-            $"{curves[0].Name}-table", title, ["Time", .. curves.Select(curve => curve.Group!)], [.. rows])
+            $"{curves[0].Name}-table", title,
+            [Figures.NameTime(result), .. curves.Select(curve => result.NameParts(curve.Group!))], [.. rows])
         {
             Note = "In percent, with 95 % intervals.",
         };
 
         static string WritePoint(ResultCurve curve, int k) =>
             curve.Points.ElementAtOrDefault(k) is [_, var share, _, var low, var high, ..]
-            ? WriteInterval(share, new Interval(low, high), value => ResultText.Fixed(100 * value, 1))
+            ? ResultText.WithInterval(share, new Interval(low, high), value => ResultText.Fixed(100 * value, 1))
             : ResultText.None;
     }
 
@@ -216,10 +216,10 @@ public static class PaperTables
 
     private static TextTable? WriteHeterogeneity(JobResult result) => Write(result, "heterogeneity",
         "Heterogeneity between hospitals",
-        ["Term", $"Random effects: {NameEffect(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
+        ["Term", $"Random effects: {EffectText.Name(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
         values =>
         [
-            WriteEffect(result, values[0], values[2], values[3]), ResultText.Short(values[5]),
+            EffectText.Write(result, values[0], values[2], values[3]), ResultText.Short(values[5]),
                 ResultText.Percent(values[6] / 100),
             ResultText.Short(values[7]), ResultText.PValue(values[8]), ResultText.Count(values[9]),
         ]);
@@ -237,7 +237,8 @@ public static class PaperTables
         JobResult result, string name, string title, ImmutableArray<string> head,
         Func<double[], IEnumerable<string>> writeCells)
     {
-        var rows = result.FindTable(name)?.Rows.Select(string[] (row) => [.. row.Labels, .. writeCells(row.Values)]);
+        var rows = result.FindTable(name)?.Rows
+            .Select(string[] (row) => [.. row.Labels.Select(result.NameParts), .. writeCells(row.Values)]);
         return rows is null ? null : new TextTable($"{name}-table", title, head, [.. rows]);
     }
 }

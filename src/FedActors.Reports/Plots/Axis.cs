@@ -61,10 +61,11 @@ public sealed record Axis(
         var high = finite.Max() * 1.05;
         double[] ticks = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
         var within = ticks.Where(tick => tick >= low && tick <= high).ToList();
-        // There is room for five labels.
-        var shown = within.Count <= 5 ? within : [.. within.Where(tick => tick is 0.01 or 0.1 or 1 or 10 or 100)];
-        if (within.Count == 1)
-            shown = [.. ((double[])[0.6, 0.8, 1, 1.25, 1.6]).Where(tick => tick >= low && tick <= high)];
+        // There is room for six labels.
+        var shown = within.Count <= 6 ? within : [.. within.Where(tick => tick is 0.01 or 0.1 or 1 or 10 or 100)];
+        double[] finer = high / low < 3 ? [0.4, 0.6, 0.8, 1, 1.25, 1.6, 2] : [0.3, 0.5, 0.7, 1, 1.5, 2, 3];
+        if (within.Count <= 2)
+            shown = [.. finer.Where(tick => tick >= low && tick <= high)];
         return new Axis(
             name, low, high, [.. shown.Select(tick => (tick, tick.ToString(CultureInfo.InvariantCulture)))],
             IsLog: true);

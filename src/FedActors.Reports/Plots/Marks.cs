@@ -18,4 +18,4 @@ public sealed record Dot(double X, double Y, Interval? Bar = null, string Note =
 
 /// <summary>A line of numbers below a survival curve.</summary>
 /// <param name="CountAt">The patients under observation at a time.</param>
-public sealed record RiskLine(string Style, Func<double, double> CountAt);
+public sealed record RiskLine(string Style, Func<double, double> CountAt, string Name = "");

@@ -30,13 +30,11 @@ internal sealed class DescriptionTable
     {
         foreach (var column in PublishedStatistics.Read(_result).Columns)
             AddColumn(column);
-        var groups = _figures.Columns.Skip(3).Zip(Sizes, TableOneRows.NameGroup);
+        var groups = _figures.Columns.Skip(3).Select(_result.NameGroup).Zip(Sizes, TableOneRows.NameGroup);
         string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
-        var table = _rows.ToTable("table-1", "Table 1", [.. groups, .. tests]) with { Note = WriteNote() };
-        // Only an exact table becomes the file table-1.csv.
-        if (_result.Privacy.Epsilon is null)
-            return table;
-        return table with { Name = "table-1-with-noise", Title = "Table 1, with noise" };
+        return _rows.ToTable(
+            "table-1", TableOneRows.NameTable(_result), [.. groups, .. tests]) with
+        { Note = WriteNote() };
     }
 
     private string WriteNote()
@@ -51,7 +49,7 @@ internal sealed class DescriptionTable
 
     private void AddColumn(ColumnDescription column)
     {
-        var title = TableOneRows.NameWithUnit(column.Column, column.Unit);
+        var title = TableOneRows.NameWithUnit(_result.Label(column.Column), column.Unit);
         if (column.IsBinary)
             AddYesOrNo(column.Column, title);
         else if (column.Quantiles.IsEmpty)
@@ -64,7 +62,8 @@ internal sealed class DescriptionTable
 
     private void AddYesOrNo(string column, string title)
     {
-        _rows.AddShares(title, ReadShares(column, "yes"));
+        var known = Sizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
+        _rows.AddFractions(title, ReadShares(column, "yes"), known);
         AddTest(column, FindDifference(column), "Fisher", "chi-square");
     }
 
@@ -73,7 +72,7 @@ internal sealed class DescriptionTable
         _rows.AddCategory(title);
         AddTest(column.Column, FindDifference(column.Column), "Fisher", "chi-square");
         foreach (var word in column.Words)
-            _rows.AddValue(word.Word, ReadShares(column.Column, word.Word));
+            _rows.AddValue(_result.NameValue(column.Column, word.Word), ReadShares(column.Column, word.Word));
     }
 
     private void AddNumbers(ColumnDescription column, string title)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
@@ -11,11 +12,25 @@ internal sealed class TableOneRows
 
     private readonly List<List<string>> _rows = [];
 
+    /// <summary>The title of a description.</summary>
+    public static string NameTable(JobResult result) =>
+        result.FindTable("patients")!.Columns.ElementAtOrDefault(4) is { } group
+            ? $"The patients by “{result.Label(group.Split('=')[0])}”"
+            : "The patients";
+
     public static string NameWithUnit(string column, string unit) => unit.Length > 0 ? $"{column} ({unit})" : column;
 
     /// <summary>A column of yes or no, or one value that stands for its column.</summary>
     public void AddShares(string name, IEnumerable<CountAndShare> figures) =>
         Add($"{name}, n (%)", figures.Select(WriteShare));
+
+    /// <summary>A column of yes or no, as in "49/407 (12.0)".</summary>
+    /// <param name="known">The patients with a value.</param>
+    public void AddFractions(string name, IEnumerable<CountAndShare> figures, IEnumerable<double> known) =>
+        Add($"{name}, n/N (%)",
+            figures.Zip(known, (figure, patients) => double.IsNaN(figure.Count + figure.Share + patients)
+            ? WriteShare(figure)
+            : WriteShare(figure).Replace(" (", $"/{ResultText.Count(patients)} (")));
 
     /// <summary>A category. <see cref="AddValue"/> adds its values.</summary>
     public void AddCategory(string name) => Add($"{name}, n (%)", []);

@@ -2,6 +2,7 @@ using System.Globalization;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Scoring;
+using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Reports.Wording;
@@ -11,6 +12,14 @@ namespace FedActors.Reports.Wording;
 public static class ResultText
 {
     public const string None = "–";
+
+    /// <summary>The used patients of a result, as a phrase.</summary>
+    public static string NamePatients(JobResult result) => result.Patients switch
+    {
+        { Noise: not null, Used: >= 0 and var used } => $"about {Count(used)} patients",
+        { Noise: null, Used: var used } => $"{Count(used)} patients",
+        _ => "patients",
+    };
 
     /// <summary>1 round, 2 rounds.</summary>
     public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
@@ -66,6 +75,18 @@ public static class ResultText
         interval is { } ends && double.IsFinite(ends.Low) && double.IsFinite(ends.High)
             ? $"{text(ends.Low)} to {text(ends.High)}"
             : "";
+
+    /// <summary>A value, and its interval in brackets.</summary>
+    public static string WithInterval(double value, Interval? interval, Func<double, string> write)
+    {
+        if (!double.IsFinite(value))
+            return None;
+        return Between(interval, write) is { Length: > 0 } ends ? $"{write(value)} ({ends})" : write(value);
+    }
+
+    /// <summary>The width of the interval decides the digits.</summary>
+    public static string Estimate(double value, double width) =>
+        width is > 1e-6 and < 1e9 ? Fixed(value, (int)Math.Ceiling(1.3 - Math.Log10(width))) : Short(value);
 
     /// <param name="share">In [0, 1].</param>
     public static string Percent(double? share) => Percent(share ?? double.NaN);

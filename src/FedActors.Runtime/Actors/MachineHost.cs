@@ -18,7 +18,6 @@ public class MachineHost(IActorContext context)
     {
         var level = line.Severity switch
         {
-            Severity.Debug => LogLevel.DebugLevel,
             Severity.Info => LogLevel.InfoLevel,
             Severity.Warning => LogLevel.WarningLevel,
             _ => LogLevel.ErrorLevel,

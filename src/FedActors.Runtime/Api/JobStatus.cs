@@ -46,6 +46,9 @@ public record JobStatus : HubReply
     /// <inheritdoc cref="SignedJob.NeedsAll"/>
     public bool NeedsAll { get; init; }
 
+    /// <summary>The hash of the study's version that the job names.</summary>
+    public string StudyHash { get; init; } = "";
+
     [JsonIgnore]
     public string Study => Name.Split('.')[0];
 

@@ -22,6 +22,8 @@ public static class ReplyJson
         {
             EmbedAsStudy<SignedStudy>(),
             EmbedAsStudy<SignedJob>(),
+            EmbedAsStudy<SignedSnapshot>(),
+            EmbedAsStudy<StudyVersion>(),
             EmbedAsStudy<Letter>(),
             EmbedAsStudy<ReleasedResult>(),
             new Embedded<SignatureFile>(file => file.ToBytes(), bytes => SignatureFile.Parse(bytes)),

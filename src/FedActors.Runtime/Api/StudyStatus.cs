@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Runtime.Api;
 
@@ -8,6 +9,9 @@ public record StudyStatus : HubReply
 {
     [JsonPropertyName("study")]
     public required string Name { get; init; }
+
+    /// <summary>The number of the newest version. The answers are about this one.</summary>
+    public int Version { get; init; } = 1;
 
     public required string Author { get; init; }
 
@@ -29,7 +33,30 @@ public record StudyStatus : HubReply
     public bool NeedsAll { get; init; }
 
     /// <param name="Away">Whether the hospital is away or suspended. Its answer may then be old.</param>
-    public sealed record Approval(string Hospital, string Answer, string? Reason, bool Away);
+    public sealed record Approval(string Hospital, string Answer, string? Reason, bool Away)
+    {
+        /// <summary>Null if the hospital has never approved the study.</summary>
+        public StudyProtocol.StudyUse? Use { get; init; }
+    }
+
+    /// <summary>The hospitals that have replaced the data of this job, each with its present snapshot.</summary>
+    /// <param name="job">STUDY.JOB.</param>
+    public string[] ListRenewals(string job) =>
+    [
+        .. Hospitals.Where(one => one.Use?.Outdated.Contains(job) == true)
+            .Select(one => $"{one.Hospital} ({one.Use!.Snapshot.Name})"),
+    ];
+
+    /// <summary>What people must know about a job's result; empty if there is nothing.</summary>
+    /// <inheritdoc cref="ListRenewals" path="/param"/>
+    public string DescribeResult(string job)
+    {
+        if (ListRenewals(job) is [_, ..] renewals)
+            return $"OUTDATED: {string.Join(", ", renewals)} replaced its data.";
+        var reviewers = Hospitals.Where(one => one.Use?.Held.Contains(job) == true).Select(one => one.Hospital)
+            .ToList();
+        return reviewers.Count == 0 ? "" : $"The result waits for the data officer of {string.Join(", ", reviewers)}.";
+    }
 
     /// <summary>The hospitals that have given this answer.</summary>
     public string[] List(string answer) =>

@@ -18,6 +18,13 @@ public static class DictionaryFile
     {
         var text = HoconStructure.ReadFile(path, InputFaults.DataFileMissing,
             "Check the name of the dictionary. 'fedactors data describe FILE --write JOB.conf' drafts one.");
+        return Parse(text, path, read);
+    }
+
+    /// <summary>As <see cref="Read"/>, for a text.</summary>
+    /// <param name="path">The name that faults show.</param>
+    public static T Parse<T>(string text, string path, Func<ISectionReader, T> read)
+    {
         var config = HoconFile.Parse(text, path);
         var faults = new List<Fault>();
         var dictionary = read(HoconReader.Of(config, Key, path, faults));
@@ -55,6 +62,10 @@ public static class DictionaryFile
         return () => Read(path, read);
     }
 
+    /// <summary>The content of the section, as <see cref="HoconWriter"/> takes it.</summary>
+    public static JsonObject Describe(IEnumerable<DeclaredColumn> entries) =>
+        new(entries.Select(entry => KeyValuePair.Create(entry.Name, (JsonNode?)Describe(entry))));
+
     private static JsonObject Describe(DeclaredColumn column)
     {
         var keys = new OrderedDictionary<string, JsonNode?>
@@ -67,6 +78,7 @@ public static class DictionaryFile
             ["values"] = HoconWriter.List(column.Values),
             ["missing"] = HoconWriter.List(column.Missing),
             ["label"] = column.Label,
+            ["labels"] = HoconWriter.List(column.Labels),
         };
         return new JsonObject(keys.Where(key => $"{key.Value}" is not ("" or "[]")));
     }

@@ -17,6 +17,10 @@ namespace FedActors.Runtime.Hocon;
 /// </summary>
 public sealed class HoconReader : ISectionReader
 {
+    /// <summary>The name of the file for settings from Python or R. R cannot tell a value from a list with one value.
+    /// So only here, a value serves as such a list.</summary>
+    public const string Notebook = "notebook";
+
     // A limit, because a file with endless faults would take very long: a fault may quote long lists, and searches for
     // the nearest name.
     private const int MostFaults = 100;
@@ -191,6 +195,8 @@ public sealed class HoconReader : ISectionReader
     {
         if (!Find(key, true, out var value))
             return [];
+        if (_file == Notebook && IsText(value))
+            return [value.GetString()];
         if (IsList(value) && value.GetArray().All(IsText))
             return [.. value.GetArray().Select(item => item.GetString())];
         Report(InputFaults.WrongType, $"'{Show(value)}' is not a list.", key, "Write [a, b, c].");
@@ -221,31 +227,13 @@ public sealed class HoconReader : ISectionReader
         return [.. hospitals];
     }
 
-    /// <summary>A list of whole numbers. A missing list reads as empty.</summary>
-    public IReadOnlyList<long> Integers(string key, long minimum, long maximum)
-    {
-        var numbers = new List<long>();
-        foreach (var text in Texts(key))
-        {
-            if (!long.TryParse(text, out var number))
-                Report(InputFaults.WrongType, $"'{text}' is not a whole number.",
-                    key, $"Write whole numbers from {minimum} to {maximum}.");
-            else if (number < minimum || number > maximum)
-                Report(InputFaults.ValueOutOfRange, $"{number} is out of range.",
-                    key, $"Write whole numbers from {minimum} to {maximum}.");
-            else
-                numbers.Add(number);
-        }
-        return numbers;
-    }
-
     /// <summary>The items of a list of values. Each reader holds one item under the list's key, and reports its faults
     /// there. A missing list reads as empty.</summary>
     public IReadOnlyList<HoconReader> Items(string key)
     {
         if (Texts(key).Count == 0)
             return [];
-        return [.. _values[key].GetArray().Select(Hold)];
+        return IsList(_values[key]) ? [.. _values[key].GetArray().Select(Hold)] : [Hold(_values[key])];
 
         HoconReader Hold(HoconValue item) => new(null, _file, _path, _faults) { _values = { [key] = item } };
     }
@@ -273,15 +261,10 @@ public sealed class HoconReader : ISectionReader
     }
 
     /// <summary>The whole section as a tree of texts, for <see cref="HoconWriter"/>.</summary>
-    public JsonObject ToTree() => ToTree(_values.Keys);
-
-    /// <summary>The keys that nobody has read, as a tree of texts. They count as read from now on.</summary>
-    public JsonObject TakeRest(IEnumerable<string> except) => ToTree([.. _values.Keys.Except(_asked).Except(except)]);
-
-    private JsonObject ToTree(IEnumerable<string> keys)
+    public JsonObject ToTree()
     {
         var tree = new JsonObject();
-        foreach (var key in keys.Where(key => Has(key) || _values[key].IsObject()))
+        foreach (var key in _values.Keys.Where(key => Has(key) || _values[key].IsObject()))
         {
             if (_values[key].IsObject())
                 tree[key] = Section(key).ToTree();

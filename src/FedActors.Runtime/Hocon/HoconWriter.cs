@@ -48,7 +48,8 @@ public static partial class HoconWriter
     /// <summary>A key or a text, in quotes unless it is one word.</summary>
     public static string WriteText(string key) => Word().IsMatch(key) ? key : Quote(key);
 
-    private static string WriteValue(JsonNode value) => value switch
+    /// <summary>A value, a list or a section, as it stands after a key.</summary>
+    public static string WriteValue(JsonNode value) => value switch
     {
         JsonObject entry => $"{{ {string.Join(", ", entry.Select(WriteSetting))} }}",
         JsonArray list when list.Any(item => item is JsonObject) => $"[{Indent(list.Select(WriteValue!))}]",

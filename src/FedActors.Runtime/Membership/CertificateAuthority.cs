@@ -94,7 +94,7 @@ public sealed class CertificateAuthority
     /// new key.
     /// </summary>
     /// <exception cref="FaultException">FA-7026: the name has another role.</exception>
-    public string Invite(string name, Role role, string folder, TimeSpan lifetime)
+    public string Invite(string name, Role role, string folder, TimeSpan lifetime, RealIdentity? identity = null)
     {
         CheckName(name);
         if (State.CheckInvitation(name, role) is { } fault)
@@ -108,8 +108,9 @@ public sealed class CertificateAuthority
         var path = Path.Combine(folder, $"{name}.invite");
         Directory.CreateDirectory(folder);
         PrivateFile.WriteAllBytes(path, MembershipJson.Write(invitation), isFlushed: false);
-        Save(State.Invite(new OpenInvitation(
-            name, role, certificate.SerialNumber, Certificates.WriteKey(publicKey), certificate.NotAfter)));
+        var open = new OpenInvitation(
+            name, role, certificate.SerialNumber, Certificates.WriteKey(publicKey), certificate.NotAfter);
+        Save(State.Invite(open with { Identity = identity }));
         return path;
     }
 

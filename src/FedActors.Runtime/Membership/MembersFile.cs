@@ -135,6 +135,8 @@ public sealed class MembersFile
             .Select(member => new Person(member.Name, member.Role, Certificates.ParseKey(member.Key))
             {
                 Reader = member.Reader is null ? null : ReaderKey.Parse(member.Reader),
+                FullName = member.Identity?.FullName ?? "",
+                Institution = member.Identity?.Institution ?? "",
             });
         return new Roster(Certificates.ParseKey(hub.Key), hospitals)
         {

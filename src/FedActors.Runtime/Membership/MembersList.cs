@@ -23,7 +23,7 @@ public sealed record MembersList(
     /// <summary>The hash of every field.</summary>
     public Digest Statement()
     {
-        using var writer = new CanonicalWriter("FA/members/v2");
+        using var writer = new CanonicalWriter("FA/members/v3");
         writer.Text(Federation).Int32(Version).Int64(Issued.UtcTicks).Int64(Expires.UtcTicks);
         writer.Int32(Hubs.Length);
         foreach (var hub in Hubs)
@@ -33,6 +33,7 @@ public sealed record MembersList(
         {
             writer.Text(member.Name).Int32((int)member.Role).Text(member.Key);
             writer.Int64(member.Until.UtcTicks).Text(member.Serial).Text(member.Certificate).Text(member.Reader ?? "");
+            writer.Text(member.Identity?.FullName ?? "").Text(member.Identity?.Institution ?? "");
         }
         writer.Int32(Revoked.Length);
         foreach (var revocation in Revoked)
@@ -55,7 +56,14 @@ public sealed record Member(
     /// <inheritdoc cref="JoinRequest.Reader"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Reader { get; init; }
+
+    /// <summary>Null unless an invitation has said it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RealIdentity? Identity { get; init; }
 }
+
+/// <summary>Who a member is outside the federation. The office vouches for it. Each text may be empty.</summary>
+public sealed record RealIdentity(string FullName, string Institution);
 
 /// <summary>A key that was revoked or replaced. It may be stolen, so the office never admits it again.</summary>
 public sealed record Revocation(string Name, string Key, DateTimeOffset At);

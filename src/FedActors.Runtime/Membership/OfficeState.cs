@@ -7,7 +7,11 @@ namespace FedActors.Runtime.Membership;
 
 /// <summary>An invitation that nobody has used yet.</summary>
 /// <param name="OneTimeKey">Its public key. The office keeps no copy of the private key.</param>
-public sealed record OpenInvitation(string Name, Role Role, string Serial, string OneTimeKey, DateTimeOffset Until);
+public sealed record OpenInvitation(string Name, Role Role, string Serial, string OneTimeKey, DateTimeOffset Until)
+{
+    /// <summary>Null keeps what the office knows of the member.</summary>
+    public RealIdentity? Identity { get; init; }
+}
 
 /// <summary>What the office knows, and its rules. The type is pure.</summary>
 /// <param name="List">The content of the next members file.</param>
@@ -79,6 +83,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     public OfficeState Admit(JoinRequest request, Member member, DateTimeOffset now)
     {
         var state = this;
+        member = member with { Identity = FindInvitation(request)?.Identity ?? List.Find(member.Name)?.Identity };
         if (List.Find(member.Name) is { } former && former.Key != member.Key)
             state = Revoke(member.Name, now);
         var members = state.List.Members.RemoveAll(one => one.Name == member.Name).Add(member);

@@ -64,7 +64,8 @@ public static class ProtocolRecords
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
-        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers"),
+        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use"),
+        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held"),
         Part<StudyProtocol.OfferedDataset>("Name", "Columns"),
 
         Message<ResultProtocol.ResultWanted>("result-wanted/1", "Id", "Epoch"),
@@ -81,8 +82,14 @@ public static class ProtocolRecords
 
         Part<SignedStudy>("Federation", "Plan", "Author", "Signature"),
         Part<StudyPlan>(
-            "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget"),
-        Part<SignedJob>("Study", "Job", "Outline", "NeedsAll", "Author", "Signature"),
+            "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget",
+            "Version", "Reason", "IsRetracted", "Title", "Legal", "Variables", "Populations", "Explore"),
+        Part<LegalFacts>("Controller", "Basis", "Permit", "Contact"),
+        Part<Definition>("Name", "Is", "Label", "Unit", "Step"),
+        Part<Exploration>("Analyses", "Jobs"),
+        Part<SignedJob>("Study", "Job", "Outline", "NeedsAll", "Author", "Signature", "Snapshots"),
+        Part<SignedSnapshot>("Hospital", "Name", "Signature"),
+        Part<SnapshotName>("Number", "Taken"),
         Part<JobOutline>(
             "Method", "Privacy", "Guarantee", "SharedNoise", "SpareReleases", "NeedsNominalPatients", "IsExact",
             "MayQueue", "Rounds", "ModelBytes"),
@@ -93,7 +100,8 @@ public static class ProtocolRecords
         Part<JobTerms>("Name", "Cohort", "Study", "Settings", "Seed", "StartFrom", "Weights", "PhaseDeadline"),
         Part<CohortRules>("Minimum", "Fraction", "Deadline", "Require", "MinimumSampleShare", "Attempts", "Patience"),
         Part<JobStart>("Weights", "Inherited", "NominalPatients"),
-        Part<DeclaredColumn>("Name", "Type", "Step", "Values", "Unit", "Label", "Minimum", "Maximum", "Missing"),
+        Part<DeclaredColumn>("Name", "Type", "Step", "Values", "Unit", "Label", "Minimum", "Maximum", "Missing",
+            "Labels"),
         Part<Fault>("Number", "What", "Where", "Fix"),
         Part<SignedLedgerHead>("Hospital", "Scope", "Head", "Signature"),
         Part<LedgerHead>("Sequence", "Hash", "Spent"),

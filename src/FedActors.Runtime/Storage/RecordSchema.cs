@@ -25,14 +25,12 @@ public sealed class RecordSchema
     /// <summary>All messages by manifest.</summary>
     public IReadOnlyDictionary<string, Type> Manifests => _manifests;
 
-    /// <summary>One line for each manifest, field and case. A test compares them with the golden file.</summary>
+    /// <summary>One line for each manifest and field. A test compares them with the golden file.</summary>
     public IEnumerable<string> Describe()
     {
         var messages = _manifests.Select(message => $"{message.Key} {CodecOf(message.Value).Type.Name}").ToArray();
         var fields = _codecs.Values.SelectMany(codec => codec.Describe());
-        var cases = _lines.Values.SelectMany(line => line.Cases.Select((one, index) =>
-            $"{line.Type.Name} = {index + 1} {one.Name}"));
-        return messages.Concat(fields).Concat(cases).Order(StringComparer.Ordinal);
+        return messages.Concat(fields).Order(StringComparer.Ordinal);
     }
 
     /// <exception cref="SerializationException">The schema does not list the message.</exception>
@@ -45,25 +43,16 @@ public sealed class RecordSchema
         _manifests.TryGetValue(manifest, out var type) ? CodecOf(type) : null;
 
     /// <summary>A record that is sent or stored by itself.</summary>
-    public static Line Message<T>(string manifest, params string[] names) => new(typeof(T), manifest, names, []);
+    public static Line Message<T>(string manifest, params string[] names) => new(typeof(T), manifest, names);
 
     /// <summary>A record within others.</summary>
-    public static Line Part<T>(params string[] names) => new(typeof(T), "", names, []);
-
-    /// <summary>One of several records: case 1, case 2, ... A new case goes to the end.</summary>
-    public static Line OneOf<T>(params Type[] cases) => new(typeof(T), "", [], cases);
+    public static Line Part<T>(params string[] names) => new(typeof(T), "", names);
 
     // This recursion ends, because no record is a part of itself.
     private RecordCodec CodecOf(Type type) => _codecs.GetOrAdd(type, type =>
         new RecordCodec(type, LineOf(type).Names, PartOf));
 
-    private ValueCodec PartOf(Type type)
-    {
-        var line = LineOf(type);
-        return line.Cases.Length == 0
-            ? CodecOf(type).AsValue()
-            : ValueCodec.OneOf(type.Name, [.. line.Cases.Select(CodecOf)]);
-    }
+    private ValueCodec PartOf(Type type) => CodecOf(type).AsValue();
 
     private Line LineOf(Type type) =>
         _lines.GetValueOrDefault(type)
@@ -71,6 +60,5 @@ public sealed class RecordSchema
 
     /// <param name="Manifest">Empty if the record is a part of others.</param>
     /// <param name="Names">The properties, in the order of their field numbers.</param>
-    /// <param name="Cases">The records that may stand for this type; else empty.</param>
-    public sealed record Line(Type Type, string Manifest, string[] Names, Type[] Cases);
+    public sealed record Line(Type Type, string Manifest, string[] Names);
 }

@@ -41,12 +41,17 @@ public static class StudyJson
         foreach (var property in type.Properties.Where(one => one.PropertyType == typeof(string) && one.IsGetNullable))
             property.CustomConverter = JsonMetadataServices.StringConverter;
         if (type.Type == typeof(StudyPlan))
-            type.OnDeserialized = plan => RefuseMissingJob((StudyPlan)plan);
+            type.OnDeserialized = plan => RefuseNull(ListItems((StudyPlan)plan));
+        if (type.Type == typeof(SignedJob))
+            type.OnDeserialized = job => RefuseNull(((SignedJob)job).Snapshots);
     }
 
-    private static void RefuseMissingJob(StudyPlan plan)
+    private static IEnumerable<object?> ListItems(StudyPlan plan) =>
+        [.. plan.Jobs, .. plan.Variables, .. plan.Populations];
+
+    private static void RefuseNull(IEnumerable<object?> items)
     {
-        if (plan.Jobs.Any(job => job is null))
-            throw new JsonException("A planned job is null.");
+        if (items.Contains(null))
+            throw new JsonException("A list holds null.");
     }
 }

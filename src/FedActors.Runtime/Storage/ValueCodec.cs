@@ -42,32 +42,6 @@ public sealed record ValueCodec(
     /// <summary>The codec of a scalar, or null if the type is a record.</summary>
     public static ValueCodec? Of(Type type) => type.IsEnum ? Enumeration(type) : Known.GetValueOrDefault(type);
 
-    /// <summary>One of several record types. It is a message with one field, whose number tells the type.</summary>
-    public static ValueCodec OneOf(string name, ImmutableArray<RecordCodec> cases) => Message(
-        name,
-        value =>
-        {
-            var codec = cases.Single(one => one.Type == value.GetType());
-            using var stream = new MemoryStream();
-            using (var field = new CodedOutputStream(stream, leaveOpen: true))
-            {
-                field.WriteTag(cases.IndexOf(codec) + 1, WireFormat.WireType.LengthDelimited);
-                codec.AsValue().Write(field, value);
-            }
-            return stream.ToArray();
-        },
-        bytes =>
-        {
-            var field = bytes.CreateCodedInput();
-            var tag = field.ReadTag();
-            var number = WireFormat.GetTagFieldNumber(tag);
-            if (number < 1 || number > cases.Length
-                || WireFormat.GetTagWireType(tag) != WireFormat.WireType.LengthDelimited)
-                throw new SerializationException($"Case {number} is not a {name}.");
-            var value = cases[number - 1].AsValue().Read(field);
-            return field.IsAtEnd ? value : throw new SerializationException($"There is more than one {name}.");
-        });
-
     /// <summary>A message within another.</summary>
     public static ValueCodec Message(string name, Func<object, byte[]> write, Func<ProtoBytes, object> read) => new(
         name, WireFormat.WireType.LengthDelimited,

@@ -1,5 +1,4 @@
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Core.VectorCodes;
 using FedActors.Simulation.Patients;
 
@@ -9,9 +8,6 @@ namespace FedActors.Simulation.Comparisons;
 /// train the models that the federated model is compared with.</summary>
 internal interface IComparison
 {
-    /// <summary>Patients that judge the model after each round; null if that takes too long.</summary>
-    PatientTable? TestPatients { get; }
-
     /// <summary>Trains the other models.</summary>
     Task<Baselines> TrainOthersAsync(CancellationToken cancel);
 
@@ -28,8 +24,6 @@ internal interface IComparison
 /// <summary>For models that FedActors trains.</summary>
 internal sealed class TabularComparison(SimulatedJob job, double threshold) : IComparison
 {
-    public PatientTable? TestPatients => job.Data.Test;
-
     public Task<Baselines> TrainOthersAsync(CancellationToken cancel) =>
         Task.Factory.StartNew(() => Baselines.Of(job.Data, job.Plan, threshold), cancel,
             TaskCreationOptions.LongRunning, TaskScheduler.Default);

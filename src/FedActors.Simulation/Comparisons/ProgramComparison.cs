@@ -24,8 +24,6 @@ internal sealed class ProgramComparison(
 
     private readonly Records _tests = Records.All(job.Data.TestRecords);
 
-    public PatientTable? TestPatients => null;
-
     public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
     {
         var hospitals = job.Data.Hospitals;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
@@ -12,7 +13,9 @@ namespace FedActors.Simulation.Federation;
 
 /// <summary>Tests the models of a training on held-out patients, which only a simulation may see. The metrics become a
 /// figure of the round. So the job's history keeps them, and a resumed run still has them.</summary>
-internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) : ForwardingAnalysis(inner)
+/// <param name="prepare">Gives the patients as inputs of a model.</param>
+internal sealed class HeldOutEvaluation(IAnalysis inner, Func<Preparation, PatientTable> prepare)
+    : ForwardingAnalysis(inner)
 {
     private const string Key = "heldOut";
 
@@ -38,7 +41,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, PatientTable patients) 
         try
         {
             var parameters = weights.As(model.Layout).Parameters;
-            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(parameters, patients));
+            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(parameters, prepare(model.Preparation)));
         }
         catch (FaultException)
         {

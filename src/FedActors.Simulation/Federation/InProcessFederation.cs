@@ -147,7 +147,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         };
         if (_usesMasks)
         {
-            var book = _study.Approve(security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
+            var book = _study.Approve(hospital, security.Roster, site.Privacy, TimeProvider.System.GetUtcNow());
             site = site with { Studies = new SiteStudies(book, reader, TimeProvider.System), Releases = _hospitals };
         }
         else

@@ -15,7 +15,7 @@ namespace FedActors.Simulation.Federation;
 /// <summary>
 /// The privacy policy and ledger of every simulated hospital. The policy allows every mode, an epsilon of up to
 /// <see cref="EpsilonPerJob"/> for each job, and up to <see cref="EpsilonLifetime"/> for all jobs together. The files
-/// of the ledgers stay when a run starts over. They are not flushed to disk, which only a simulation may do.
+/// of the ledgers stay unless a run is fresh. They are not flushed to disk, which only a simulation may do.
 /// </summary>
 public sealed class SimulatedPrivacy : IDisposable
 {
@@ -84,7 +84,8 @@ public sealed class SimulatedPrivacy : IDisposable
         hospital.ToString(), WithoutNoise.AnyHospitals,
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
-        new CompositionRule(null, 0), nominalPatients, MinimumCohort: 1, MinimumPatients: 0,
+        CompositionRule.For(new PrivacyBudget(EpsilonLifetime, DeltaLifetime)), nominalPatients, MinimumCohort: 1,
+        MinimumPatients: 0,
         PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1, MaximumRounds: 1_000_000, MinimumSurvivors: 3,
         AssumedColluders: 1);
 
@@ -104,9 +105,8 @@ public sealed class SimulatedPrivacy : IDisposable
         return fault with
         {
             Where = Folder,
-            Fix = "This folder keeps the spent privacy budget of the simulated patients, even with --fresh. If too "
-                + "little is left, lower the cost of the job. To start with a full budget, remove the folder or give "
-                + "another --out.",
+            Fix = "This folder keeps the spent privacy budget of the simulated patients. To start with a full budget, "
+                + "add --fresh. Real hospitals cannot do that.",
         };
     }
 

@@ -63,17 +63,14 @@ internal sealed class SimulatedStudy
 
     /// <summary>A hospital's book in memory, in which the officer has approved the study and its job.</summary>
     /// <param name="privacy">Null in a job without noise.</param>
-    public IStoredBook Approve(Roster roster, SitePrivacy? privacy, DateTimeOffset now)
+    public IStoredBook Approve(HospitalId hospital, Roster roster, SitePrivacy? privacy, DateTimeOffset now)
     {
         var keys = MemberKey.List(Study.Plan, roster);
         var patients = (int)(privacy?.Policy.NominalPatients ?? 0);
         List<StudyEvent> events =
         [
-            new StudyEvent.StudyReceived(now, Study) { Keys = keys },
-            new StudyEvent.StudyApproved(now, Name, Officer, Snapshot: default, patients, UnplannedJobs: 0)
-            {
-                Keys = keys,
-            },
+            new StudyEvent.StudyReceived(now, Study, hospital) { Keys = keys },
+            new StudyEvent.StudyApproved(now, Name, Officer, Snapshot: default, patients) { Keys = keys },
             new StudyEvent.JobReceived(now, JobName, Job),
             new StudyEvent.JobDecided(now, JobName, Officer, IsApproved: true, Reason: ""),
         ];

@@ -31,7 +31,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     public OpenedJob Open(CancellationToken cancel)
     {
         var faults = file.Faults.ToList();
-        var source = file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
+        var source = options.Frame?.ToSource()
+            ?? file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
         var program = file.ReadTrainer(faults);
         if (faults.Count > 0)
             throw new FaultException(faults);
@@ -67,8 +68,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (run.Limits.HeldOut != share)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
 
-        var cohort = dataset.Select(
-            RowFilter.Parse(run.Job).Apply, program is null ? dictionary : JobColumns.ListUsed(run));
+        var kept = dataset.Table.Keep(program is null ? dictionary : JobColumns.ListUsed(run));
+        var cohort = dataset.Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run));
         if (program is null && WantedColumns.Find(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns);
         return new OpenedJob(file, run, source, cohort, [.. _notes])

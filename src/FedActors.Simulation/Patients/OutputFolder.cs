@@ -25,7 +25,8 @@ public sealed class OutputFolder : IDisposable
 
     public string Path { get; }
 
-    /// <param name="fresh">Whether to remove the journal and the results of an earlier run. Other files stay.</param>
+    /// <param name="fresh">Whether to remove the journal, the results and the ledgers of an earlier run. Other files
+    /// stay.</param>
     /// <exception cref="FaultException">FA-3001: the folder cannot be written. FA-3002: another process uses
     /// it. FA-3003: a run would replace files that no run has written.</exception>
     public static OutputFolder Open(string path, bool fresh)
@@ -37,9 +38,10 @@ public sealed class OutputFolder : IDisposable
             var held = FolderLock.Hold(path) ?? throw new FaultException(new Fault(
                 DataFaults.OutputInUse, "Another run is writing to this folder.",
                 path, "Wait for it, stop it, or give another folder with --out."));
+            var folder = new OutputFolder(path, held);
             if (fresh)
-                Empty(path);
-            return new OutputFolder(path, held);
+                folder.StartAnew();
+            return folder;
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
@@ -52,7 +54,7 @@ public sealed class OutputFolder : IDisposable
 
     /// <summary>
     /// The folder of the simulated hospitals' privacy ledgers. It lies next to the run's folder, because the privacy
-    /// budget stays spent if the run starts over or its results are deleted.
+    /// budget stays spent if the results are deleted. Only <c>--fresh</c> starts new ledgers.
     /// </summary>
     public string Ledgers => System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(Path)) + ".ledgers";
 
@@ -77,6 +79,13 @@ public sealed class OutputFolder : IDisposable
     public void Empty() => Empty(Path);
 
     public void Dispose() => _lock.Dispose();
+
+    private void StartAnew()
+    {
+        Empty();
+        foreach (var ledger in Directory.Exists(Ledgers) ? Directory.GetFiles(Ledgers, "*.ledger") : [])
+            File.Delete(ledger);
+    }
 
     // Every run leaves its lock and its journal.
     private static void ProtectForeignFiles(string path)

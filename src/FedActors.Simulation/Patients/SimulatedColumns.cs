@@ -39,13 +39,16 @@ internal sealed class SimulatedColumns
         Wanted = listed ?? file.FinishedModel?.Preparation ?? new Preparation([], new TargetPlan());
         _where = source.Where;
         _named = new(Wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
+        _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
+        var read = job.Settings.Variables.SelectMany(variable => ExpressionText.ListNames(variable.Is));
+        _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
         if (IsDrafted && _runsProgram)
             table = DeclareFiles(table, source);
         foreach (var name in _named)
             RequireUsable(name, table);
-        var dictionary = IsDrafted ? Draft(table) : new DataDictionary(job.Dictionary);
+        var dictionary = IsDrafted ? Draft(table, source.Frame) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
-        _named.UnionWith(RowFilter.Parse(job.Where, _dictionary).Columns);
+        _named.UnionWith(file.NameInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
         if (!_listsInputs)
             _named.UnionWith(ListReached(file));
 
@@ -86,7 +89,8 @@ internal sealed class SimulatedColumns
             if (IsDrafted)
                 wanted.Remove(column);
         }
-        if (trains && wanted.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
+        if (trains && _job.Settings.Variables.IsEmpty
+            && wanted.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
                 "Let the query return measurements of the patients beside the target."));
@@ -104,8 +108,10 @@ internal sealed class SimulatedColumns
 
     private bool IsWanted(string column) => _named.Contains(column) || Wanted.TakesAllColumns && _listsInputs;
 
-    private ImmutableArray<string> ListReached(JobFile file) =>
-        file.Check(_job with { Settings = _job.Settings with { Dictionary = _dictionary.Entries } }).Limits.Columns;
+    private ImmutableArray<string> ListReached(JobFile file) => file.Check(WithDictionary()).Limits.Columns;
+
+    private JobContext WithDictionary() =>
+        _job with { Settings = _job.Settings with { Dictionary = _dictionary.Entries } };
 
     // A program gets the files of each such column, for example images and their masks.
     private Table DeclareFiles(Table table, PatientSource source)
@@ -133,14 +139,16 @@ internal sealed class SimulatedColumns
     }
 
     // The job says what its target is, so nothing about the target's type is guessed.
-    private DataDictionary Draft(Table table)
+    private DataDictionary Draft(Table table, DataFrame? frame)
     {
         var draft = DictionaryDraft.Propose(table);
+        draft = frame?.Complete(draft) ?? draft;
         var target = Wanted.Target;
         if (draft.Find(target.Name) is not { } guessed)
             return draft;
         var entry = target.Kind switch
         {
+            OutcomeKind.Class when target.Classes.IsEmpty && guessed.Type == ColumnType.Category => guessed,
             OutcomeKind.Class when target.Classes.IsEmpty =>
                 DictionaryDraft.ProposeCategory(table.Find(target.Name)!, table.Rows),
             OutcomeKind.Class => new DeclaredColumn(guessed.Name, ColumnType.Category)

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
@@ -21,6 +23,8 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     /// <summary>Why the hospitals' numbers of patients who are left out can exceed the total.</summary>
     internal const string SharedAreCounted =
         "The hospitals' numbers also count patients who have records at several hospitals.";
+
+    private static readonly ConditionalWeakTable<Preparation, SimulatedJob> Refilled = [];
 
     /// <summary>The job with the number of patients that a hub will add, if it has noise.</summary>
     public required AnalysisRun Run { get; init; }
@@ -45,6 +49,12 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
 
     /// <summary>The hospitals that a round of training invites.</summary>
     public int Invited => Run.Job.Cohort.CountInvited(Roster.Length);
+
+    /// <summary>The job whose gaps are filled as in this preparation. The recipe for noise finds its fills during the
+    /// run. If no input has a gap, they change nothing.</summary>
+    public SimulatedJob Refill(Preparation preparation) => Plan.FollowsRecipe && Program is null
+        ? Refilled.GetValue(preparation, FillAnew)
+        : this;
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
     /// <remarks>Without noise, the trainers share the tables of <see cref="Data"/>. With noise, a trainer treats
@@ -93,4 +103,14 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     /// <param name="file">The file that the options name.</param>
     public static SimulatedJob Load(JobFile file, SimulationOptions options, CancellationToken cancel) =>
         new TrainingSetup(OpenedJob.Open(file, options, cancel).FitMasks(), options).Complete();
+
+    private SimulatedJob FillAnew(Preparation preparation)
+    {
+        var table = Cohort.Table;
+        var columns = preparation.Inputs.Where(input => input.IsFilled);
+        if (!columns.Any(input => PreparedTable.HasGap(input, table)))
+            return this;
+        var data = FederatedData.Of(Cohort, preparation, Source.Where) with { LeftOut = Data.LeftOut };
+        return this with { Plan = Plan.With(preparation), Data = data };
+    }
 }

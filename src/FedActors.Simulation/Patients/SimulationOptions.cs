@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Patients;
 
@@ -30,9 +32,15 @@ public sealed record SimulationOptions(
     /// <summary>The analyses that the job may name.</summary>
     public AnalysisCatalog Catalog { get; init; } = AnalysisCatalog.BuiltIn;
 
+    /// <summary>The job can use its variables and populations; null for none.</summary>
+    public StudyPlan? Study { get; init; }
+
+    /// <summary>Takes the place of the job's query; null for none.</summary>
+    public DataFrame? Frame { get; init; }
+
     /// <summary>The folder for the results of the job with this name.</summary>
     public string FolderOf(string job) => OutDirectory ?? Path.Combine("out", job);
 
     /// <inheritdoc cref="Client.JobFiles.JobFile.Open" path="/exception"/>
-    public JobFile OpenFile() => Client.JobFiles.JobFile.Open(JobFile, Overrides, Catalog);
+    public JobFile OpenFile() => Client.JobFiles.JobFile.Open(JobFile, Overrides, Catalog, Study);
 }

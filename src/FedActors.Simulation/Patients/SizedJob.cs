@@ -1,3 +1,5 @@
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -16,6 +18,9 @@ public sealed record SizedJob(AnalysisRun Run)
     /// <summary>The model with the inputs that the data decide; null if <see cref="Size"/> is.</summary>
     public IJobModel? Decided { get; init; }
 
+    /// <summary>Null unless the job is an analysis with noise.</summary>
+    public PatientNeed? Need { get; init; }
+
     /// <exception cref="FaultException">The job or its data have faults.</exception>
     public static SizedJob Read(SimulationOptions options, CancellationToken cancel)
     {
@@ -25,18 +30,37 @@ public sealed record SizedJob(AnalysisRun Run)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation, "The job has no dictionary.",
                 $"{file.Path}: job.dictionary", "Write dictionary = FILE."));
         if (run is null)
-            return new SizedJob(OpenedJob.Open(file, options, cancel).Run);
-        if (!file.Trains || !file.HasData)
-            return new SizedJob(run);
+            return Measure(OpenedJob.Open(file, options, cancel));
+        if (!file.HasData || !file.Trains && !run.Job.HasNoise)
+            return Guess(run);
         try
         {
-            return Measure(SimulatedJob.Load(file, options, cancel));
+            return file.Trains
+                ? Measure(SimulatedJob.Load(file, options, cancel))
+                : Measure(OpenedJob.Open(file, options, cancel));
         }
         // A data officer has the job file, but not the researcher's data.
         catch (FaultException e) when (options.DataDirectory is null && e.Faults.All(IsAboutMissingData))
         {
-            return new SizedJob(run);
+            return Guess(run);
         }
+    }
+
+    // The fewest hospitals have the most noise.
+    private static SizedJob Guess(AnalysisRun run)
+    {
+        var hospitals = Math.Max(run.Job.Cohort.Minimum, run.Job.Privacy.MinimumSurvivors);
+        return new SizedJob(run) { Need = run.MeasureNeed(hospitals, []) };
+    }
+
+    private static SizedJob Measure(OpenedJob job)
+    {
+        IJobData[] data =
+        [
+            .. job.Cohort.Hospitals.Select(own =>
+                new JobPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))),
+        ];
+        return new SizedJob(job.Run) { Need = job.Run.MeasureNeed(data.Length, data) };
     }
 
     private static bool IsAboutMissingData(Fault fault) =>

@@ -95,7 +95,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         var patients = Weigh(largest);
         var settings = opened.Job.Settings;
         var cap = settings.SecureAggregation.WeightCap;
-        if (patients <= cap || training.IsExactFit)
+        if (patients <= cap || training.IsExactFit || training.FollowsRecipe)
             return opened;
         if (patients > LargestCap || training.HasNoise || cap != new SecureAggregationPlan().WeightCap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,

@@ -22,6 +22,9 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     /// <summary>The address of the proxy between the hospital and the hub; null for none.</summary>
     public string? Proxy { get; init; }
 
+    /// <inheritdoc cref="RehearsedStudy.NeedsNoise"/>
+    public bool NeedsNoise { get; init; }
+
     /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
     /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
     public string Write(TimeProvider clock)
@@ -65,7 +68,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             policy {
               scope = "{{hospital.Site}}"
               nominal-patients = {{hospital.NominalPatients}}
-              without-noise = any-hospitals
+              without-noise = {{(NeedsNoise ? "refuse" : "any-hospitals")}}
               training-without-noise = allow
               patients-per-coefficient = 1
               modes = [patient-local, patient-distributed, hospital]
@@ -128,6 +131,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             ["environment"] = new JsonObject(variables),
             ["processes"] = program.Processes,
             ["reads"] = HoconWriter.List(program.Reads),
+            ["made-up"] = Path.GetFullPath(program.MadeUp),
             ["gpus"] = program.Gpus,
             ["patience"] = $"{program.Patience.TotalSeconds}s",
         };

@@ -167,7 +167,7 @@ public sealed class Rehearsal : IAsyncDisposable
             await ApproveAsync(site, cancel);
 
         lock (_starting)
-            _restartsNodes = IsExact;
+            _restartsNodes = IsExact || !_study.Jobs.Any(job => job.Opened.Trains);
         Say("All hospitals have approved the study. "
             + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
         var submitted = _progress.Clock.GetTimestamp();
@@ -209,26 +209,32 @@ public sealed class Rehearsal : IAsyncDisposable
 
     private async Task<List<JobResult>> RunJobsAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancel)
     {
-        var results = new List<JobResult>();
+        var outcomes = new List<PlannedOutcome>();
+        var parent = Path.Combine(_folder, "results");
         foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancel)))
         {
             await WatchAsync(hub, name, cancel);
-            var folder = _study.IsFromFile ? Path.Combine(_folder, "results", job.Job.ShortName) : _folder;
-            results.Add(await ResultExport.ExportAsync(hub, name, folder, _progress, cancel));
+            var folder = _study.IsFromFile ? Path.Combine(parent, job.Job.ShortName) : _folder;
+            var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancel);
+            outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null));
         }
-        return results;
+        if (_study.Plan is { } plan)
+            PlannedOutcome.Report(plan, outcomes, parent, _progress);
+        return outcomes.ConvertAll(outcome => outcome.Result!);
     }
 
     private async Task StartNodesAsync(CancellationToken cancel)
     {
-        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies allow what a simulation allows.");
+        var policy = _study.NeedsNoise ? "refuse every job without noise" : "allow what a simulation allows";
+        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies {policy}.");
         _federation.Enrol([Hub, .. Sites]);
         _federation.Enrol(Role.Researcher, LocalFederation.Researcher);
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
         var files = _study.Setup.Hospitals.ToDictionary(
             hospital => hospital.Site,
             hospital =>
-                new HospitalSetup(_study.Setup, hospital, _federation) { Proxy = Proxy }.Write(_progress.Clock));
+                new HospitalSetup(_study.Setup, hospital, _federation) { Proxy = Proxy, NeedsNoise = _study.NeedsNoise }
+                    .Write(_progress.Clock));
         // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
         // A few nodes start at a time. Otherwise they would keep the hub from answering.
@@ -254,7 +260,7 @@ public sealed class Rehearsal : IAsyncDisposable
     {
         var officer = new DataOfficer(HospitalNode.Read(LocateNodeFile(site)), "rehearsal", _progress.Clock);
         await WaitForAsync(() => Task.FromResult<string[]>(officer.ListStudies().IsEmpty ? [site] : []), cancel);
-        await Task.Run(() => officer.Approve(_study.Name, RehearsedStudy.UnplannedJobs), cancel);
+        await Task.Run(() => officer.Approve(_study.Name), cancel);
     }
 
     private NodeProcess Start(string site, string nodeFile, int restarts = 0)
@@ -347,7 +353,8 @@ public sealed class Rehearsal : IAsyncDisposable
                     ShowAttempt(job, reply.Text, round.Round, round.Dropped);
                     break;
                 case FailedAttempt attempt:
-                    ShowAttempt(job, reply.Text, attempt.Round, attempt.Dropped);
+                    // The next attempt can include a hospital that this one has lost.
+                    ShowAttempt(job, reply.Text, attempt.Round, dropped: []);
                     break;
             }
         }

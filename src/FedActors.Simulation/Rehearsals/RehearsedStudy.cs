@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
 using FedActors.Simulation.Federation;
@@ -16,15 +18,34 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     /// <summary>The name of the study around a single job.</summary>
     public const string UsualName = "rehearsal";
 
-    /// <summary>The officers allow this many other jobs, so that the user can go on with the running nodes.</summary>
-    public const int UnplannedJobs = 100;
+    // Around a single job, the user can explore with the running nodes.
+    private const int ExploringJobs = 100;
 
-    public bool HasBudget { get; init; } = true;
+    /// <summary>The keys that the rehearsal keeps of a study file, or else gives its own study.</summary>
+    private JsonObject Keys { get; init; } = new()
+    {
+        ["columns"] = HoconWriter.List(["*"]),
+        ["explore"] = new JsonObject
+        {
+            ["analyses"] = HoconWriter.List(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)),
+            ["jobs"] = ExploringJobs,
+        },
+        ["privacy"] = new JsonObject
+        {
+            ["epsilon"] = SimulatedPrivacy.EpsilonLifetime,
+            ["delta"] = SimulatedPrivacy.DeltaLifetime,
+        },
+    };
 
-    public ImmutableArray<string> Columns { get; private init; } = ["*"];
+    /// <summary>Whether the hospitals refuse every job without noise. They do for a study file that plans none.
+    /// </summary>
+    public bool NeedsNoise => IsFromFile && Jobs.All(job => job.Job.HasNoise);
+
+    /// <summary>Null unless the user gave a study file.</summary>
+    public StudyPlan? Plan { get; private init; }
 
     /// <summary>Whether the user gave a study file. Each job's result then gets a folder of its own.</summary>
-    public bool IsFromFile { get; private init; }
+    public bool IsFromFile => Plan is not null;
 
     /// <summary>The job that gives the hospitals their rows. Only a training says who is held out.</summary>
     public RehearsedJob Setup => Jobs.FirstOrDefault(job => job.Opened.Trains) ?? Jobs[0];
@@ -42,7 +63,8 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         var dataset = KeyValuePair.Create("job.dataset", JsonValue.Create(plan.Dataset).ToJsonString());
         ImmutableArray<RehearsedJob> jobs =
         [
-            .. files.Select(file => options with { JobFile = file, Overrides = options.Overrides.Add(dataset) })
+            .. files.Select(
+                file => options with { JobFile = file, Overrides = options.Overrides.Add(dataset), Study = plan })
                 .Select(one => RehearsedJob.Load(one, freeBytes, cancel)),
         ];
         if (jobs.IsEmpty || jobs.Skip(1).Any(job => !SharesHospitals(job, jobs[0])))
@@ -50,12 +72,8 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
                 "A rehearsal of a study needs jobs with the same query and dictionary, and without programs.",
                 $"{options.JobFile}: study.jobs",
                 "Give each job the same data section, or rehearse the jobs one by one."));
-        return new RehearsedStudy(plan.Name, plan.Purpose, jobs)
-        {
-            HasBudget = plan.Budget is not null,
-            Columns = plan.Columns,
-            IsFromFile = true,
-        };
+        var keys = StudyFile.ListKeys(options.JobFile);
+        return new RehearsedStudy(plan.Name, plan.Purpose, jobs) { Keys = keys, Plan = plan };
     }
 
     /// <summary>The name of the file for a job's <see cref="RehearsedJob.Text"/>.</summary>
@@ -64,23 +82,14 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     /// <summary>The text of the study file.</summary>
     public string Write(DateTimeOffset now)
     {
-        var study = new JsonObject
-        {
-            ["name"] = Name,
-            ["purpose"] = Purpose,
-            ["ends"] = $"{now.AddDays(30):yyyy-MM-dd}",
-            ["people"] = HoconWriter.List([LocalFederation.Researcher]),
-            ["hospitals"] = HoconWriter.List(Setup.Hospitals.Select(one => one.Site)),
-            ["dataset"] = Setup.Dataset,
-            ["columns"] = HoconWriter.List(Columns),
-            ["jobs"] = HoconWriter.List(Jobs.Select(NameFile)),
-        };
-        if (HasBudget)
-            study["privacy"] = new JsonObject
-            {
-                ["epsilon"] = SimulatedPrivacy.EpsilonLifetime,
-                ["delta"] = SimulatedPrivacy.DeltaLifetime,
-            };
+        var study = Keys.DeepClone().AsObject();
+        study["name"] = Name;
+        study["purpose"] = Purpose;
+        study["ends"] = $"{now.AddDays(30):yyyy-MM-dd}";
+        study["people"] = HoconWriter.List([LocalFederation.Researcher]);
+        study["hospitals"] = HoconWriter.List(Setup.Hospitals.Select(one => one.Site));
+        study["dataset"] = Setup.Dataset;
+        study["jobs"] = HoconWriter.List(Jobs.Select(NameFile));
         return HoconWriter.Write(new JsonObject { ["study"] = study });
     }
 

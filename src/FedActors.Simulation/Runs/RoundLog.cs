@@ -1,10 +1,8 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Training;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
-using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 
@@ -15,7 +13,7 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
 {
     private readonly ResultFolder _results = new(folder.Path);
     private readonly List<RoundLine> _lines = [];
-    private long _releases;
+    private long _spentParts;
 
     /// <summary>All committed rounds of training, also those of an earlier run.</summary>
     public IReadOnlyList<RoundLine> Lines => _lines;
@@ -31,10 +29,10 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
         switch (news)
         {
             case FederationNews.Started started:
-                Start(RoundRecord.ListIterations(started.Rounds));
+                Start(started.Rounds);
                 break;
-            case FederationNews.RoundEnded { Round.Iteration: > 0 } ended:
-                Add(RoundRecord.ListIterations([ended.Round])[0]);
+            case FederationNews.RoundEnded ended:
+                Add(ended.Round);
                 break;
             // Each start of a simulation has new keys.
             case FederationNews.AttemptFailed attempt when attempt.Number == SumFaults.SecaggSecretsLost:
@@ -47,14 +45,14 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
         }
     }
 
-    private void Start(ImmutableArray<RoundRecord> committed)
+    private void Start(IEnumerable<RoundRecord> committed)
     {
         var plan = job.Plan;
-        CommittedBefore = committed.Length;
         folder.WriteDictionary(job.Run.Job.Dictionary);
-        _lines.AddRange(committed.Select(Describe));
+        _lines.AddRange(committed.Select(Describe).OfType<RoundLine>());
+        CommittedBefore = _lines.Count;
         var figure = job.Program is null ? RunMetrics.NameMainMetric(plan) : "";
-        observer.Started(new RunHeader(job.Run.Job.ShortName, Names.Of(plan.Training.Algorithm), job.Roster.Length,
+        observer.Started(new RunHeader(job.Run.Job.ShortName, plan.NameMethod(), job.Roster.Length,
             plan.LastRound, CommittedBefore, folder.Path, figure)
         {
             IsExactFit = plan.IsExactFit,
@@ -78,16 +76,20 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
 
     private void Add(RoundRecord record)
     {
-        var line = Describe(record);
+        if (Describe(record) is not { } line)
+            return;
         _lines.Add(line);
         var isFirst = record.Iteration == CommittedBefore + 1;
         _results.AppendRounds(isFirst ? _lines : [line], isFirst);
         observer.RoundClosed(line, job.Plan.LastRound);
     }
 
-    private RoundLine Describe(RoundRecord record)
+    // Null for a round that does not train. It can still cost budget.
+    private RoundLine? Describe(RoundRecord record)
     {
-        _releases += record.Id.Attempt;
-        return RunMetrics.LineOf(job, record, _releases);
+        _spentParts += (long)record.Id.Attempt * record.BudgetParts;
+        return RoundRecord.ListIterations([record]) is [var trained]
+            ? RunMetrics.LineOf(job, trained, _spentParts)
+            : null;
     }
 }

@@ -48,7 +48,7 @@ internal static class RunMetrics
         var evaluated = records.LastOrDefault(record =>
             record.FindTest() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
-            plan.Job.ShortName, plan.Job.Terms.Seed, Names.Of(plan.Training.Algorithm), hospitals.Length,
+            plan.Job.ShortName, plan.Job.Terms.Seed, plan.NameMethod(), hospitals.Length,
             records.Length, file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
@@ -59,7 +59,7 @@ internal static class RunMetrics
             AloneSummary.Of([.. alone]),
             ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
             model.Result.SecureAggregation!,
-            PrivacyOf(job, hospitals, privacy) with { Caveat = DescribeCaveat(plan) },
+            PrivacyOf(job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
             $"{model.Weights.Hash}",
@@ -78,9 +78,9 @@ internal static class RunMetrics
         };
     }
 
-    /// <param name="releases">All attempts up to this round. For a hospital that missed some, the line's epsilon is an
-    /// upper bound.</param>
-    public static RoundLine LineOf(SimulatedJob job, RoundRecord record, long releases)
+    /// <param name="parts">The budget of all attempts up to this round. For a hospital that missed some, the line's
+    /// epsilon is an upper bound.</param>
+    public static RoundLine LineOf(SimulatedJob job, RoundRecord record, long parts)
     {
         var metrics = HeldOutEvaluation.FindMetrics(record);
         var dropped = record.Dropped.Select(drop =>
@@ -89,7 +89,7 @@ internal static class RunMetrics
             record.Id.Round, record.Id.Attempt, [.. record.Included.Select(hospital => $"{hospital}")], [.. dropped],
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
             record.Duration.TotalMilliseconds, $"{record.Model}",
-            job.Plan.Noise?.ComputeEpsilon(job.Invited, releases) ?? 0, metrics?.LogLoss ?? double.NaN,
+            job.Run.Budget?.ComputeEpsilon(parts) ?? 0, metrics?.LogLoss ?? double.NaN,
             record.FindTest())
         {
             MacroAuroc = metrics?.MacroAuroc,
@@ -103,12 +103,13 @@ internal static class RunMetrics
 
     public static string NameMainMetric(TrainingJob plan) => MetricInfo.Of(plan.ListMetrics()[0]).Name;
 
-    private static string DescribeCaveat(TrainingJob plan)
+    private static ImmutableArray<string> ListCaveats(SimulatedJob job)
     {
-        if (!plan.HasNoise || plan.Job.Terms.StartFrom is not { } earlier)
-            return "";
-        return $"Epsilon does not cover the model of '{earlier}', from which this job started. For patients "
-            + "of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.";
+        var trusted = job.Run.Limits.Trusted;
+        if (!job.Plan.HasNoise || job.Plan.Job.Terms.StartFrom is not { } earlier)
+            return trusted;
+        return trusted.Add($"Epsilon does not cover the model of '{earlier}', from which this job started. For "
+            + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.");
     }
 
     private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, Baselines baselines, double threshold)
@@ -160,19 +161,21 @@ internal static class RunMetrics
             hospitals.Count(hospital => records.All(record => record.Included.Contains(hospital))),
             records.Sum(record => record.Dropped.Length));
 
-    private static PrivacySummary PrivacyOf(SimulatedJob job, HospitalId[] hospitals, SimulatedPrivacy privacy)
+    private static PrivacySummary PrivacyOf(
+        SimulatedJob job, JobResult result, HospitalId[] hospitals, SimulatedPrivacy privacy)
     {
         if (job.Plan.Noise is not { } noise)
             return PrivacySummary.None(hospitals.Select(hospital => $"{hospital}"));
         var mode = noise.Privacy.Mode;
-        var cost = job.Run.Price(job.Invited);
+        var cost = job.Run.Price();
         var spent = privacy.Spent.Select(one =>
             new HospitalPrivacy($"{one.Hospital}", one.Spent.Epsilon, one.Spent.Delta, one.Limit.Epsilon));
-        return new PrivacySummary(Names.Of(mode), cost.Epsilon, cost.Delta, noise.Multiplier, [.. spent])
+        var multiplier = result.Privacy.NoiseMultiplier ?? noise.Multiplier;
+        return new PrivacySummary(Names.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
         {
             Unit = mode == PrivacyMode.Hospital ? "hospital" : "patient",
             EpsilonPld = PrivacyForecast.ComputeShown(job.Run),
-            Releases = noise.Releases,
+            Releases = noise.Budget.Releases,
             Shares = noise.ChooseGrid(job.Invited).Shares,
         };
     }

@@ -74,7 +74,7 @@ public static class RunRemarks
             .OrderByDescending(group => group.Key.Epsilon))
         {
             var who = NameHospitals([.. group.Select(one => one.Hospital)], privacy.ByHospital.Length);
-            yield return $"Spent in all jobs by {who}: epsilon {ResultText.Bound(group.Key.Epsilon)} "
+            yield return $"Spent in the ledgers of this run by {who}: epsilon {ResultText.Bound(group.Key.Epsilon)} "
                 + $"of {ResultText.Bound(group.Key.Budget)} at delta {ResultText.Bound(group.Key.Delta)}; "
                 + $"{NumberText.Of(group.First().Left, 4)} left.";
         }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
@@ -7,6 +6,7 @@ using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Papers;
@@ -19,9 +19,9 @@ namespace FedActors.Simulation.Runs;
 /// <param name="Notes">What the simulation found in the tables, one sentence each.</param>
 public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, ImmutableArray<string> Notes)
 {
-    /// <summary>The result of the analysis <c>describe</c>; null for any other.</summary>
+    /// <summary>The result of <c>describe</c> without noise; null for any other.</summary>
     public DescribedPatients? Description =>
-        Result.Analysis == DescribeKind.Key ? new(Result, Story, IsSimulation: true) { Notes = [.. Notes] } : null;
+        Result.Description is not null ? new(Result, Story, IsSimulation: true) { Notes = [.. Notes] } : null;
 
     /// <exception cref="FaultException">The job or its data do not allow the run, or a sum ends the job.</exception>
     public static Task<SimulatedAnalysis> RunAsync(SimulationOptions options, CancellationToken cancel) =>
@@ -35,10 +35,6 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         FederationWarmUp.Begin(hasJournal: false);
         var opened = OpenedJob.Open(file, options, cancel).FitMasks();
         var notes = opened.Notes.ToList();
-        if (opened.Job.HasNoise)
-            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                "A simulation shows exact sums, but the job asks for noise.", $"{file.Path}: job.privacy.mode",
-                "Set mode = off, or use 'fedactors rehearse': its hospitals add the noise and charge their ledgers."));
         DefaultLimits.Check(opened.Run, file.Path, notes);
         if (opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
             throw new FaultException(faults);
@@ -51,7 +47,13 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
             var findings = new FindingNotes();
             var hospitals = opened.Cohort.Hospitals.ToDictionary(one => one.Hospital,
                 IHospitalData (one) => findings.Watch(one, CreateTrainer(opened, one, work.FullName, Note)));
-            var setup = new FederationSetup { Analyses = options.Catalog.Create, Start = opened.Start };
+            using var privacy = OpenLedgers(opened);
+            var setup = new FederationSetup
+            {
+                Analyses = options.Catalog.Create,
+                Start = opened.Start,
+                Privacy = privacy,
+            };
             var result = (await InProcessFederation.AnalyseAsync(opened.Run.Compiled, hospitals, setup, cancel)).Result;
             notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
             return new SimulatedAnalysis(result, opened.Source.Story, [.. notes, .. findings.List()]);
@@ -77,6 +79,17 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         if (Description is { } patients)
             return folder.WritePatients(patients);
         return folder.WritePaper(new PaperView(Result, Story));
+    }
+
+    // The ledgers stay in memory, so each run has new noise and a full budget.
+    private static SimulatedPrivacy OpenLedgers(OpenedJob opened)
+    {
+        if (!opened.Job.HasNoise)
+            return SimulatedPrivacy.None;
+        var patients = opened.Cohort.Hospitals
+            .Select(one => KeyValuePair.Create(one.Hospital, Math.Max(1L, one.Train.Count + one.Test.Count)));
+        var patientId = opened.Cohort.HasPatientIds ? PatientSource.PatientColumn : null;
+        return SimulatedPrivacy.Open(folder: null, patients, TimeProvider.System, patientId: patientId);
     }
 
     private static ITrainer CreateTrainer(OpenedJob opened, HospitalRecords own, string folder, Action<string> note)

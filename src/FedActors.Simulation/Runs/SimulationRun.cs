@@ -30,7 +30,6 @@ namespace FedActors.Simulation.Runs;
 /// </summary>
 public sealed class SimulationRun
 {
-    private readonly SimulatedJob _job;
     private readonly SimulationOptions _options;
     private readonly OutputFolder _folder;
     private readonly IRunObserver _observer;
@@ -39,7 +38,8 @@ public sealed class SimulationRun
     private readonly RoundLog _rounds;
     private readonly FindingNotes _findings = new();
     private readonly double _threshold;
-    private readonly IComparison _comparison;
+    private SimulatedJob _job;
+    private IComparison _comparison;
 
     private SimulationRun(SimulatedJob job, SimulationOptions options, OutputFolder folder, IRunObserver observer)
     {
@@ -55,6 +55,9 @@ public sealed class SimulationRun
     }
 
     private TrainingJob Plan => _job.Plan;
+
+    // A script that gives gradients of single patients cannot train a model by itself.
+    private bool Compares => _options.Compares && !(Plan.Model.IsProgram && Plan.Privacy.ClipsPatients);
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run. Most of
     /// these faults are found before round 1.</exception>
@@ -110,6 +113,8 @@ public sealed class SimulationRun
 
         var records = RoundRecord.ListIterations(finished.Rounds);
         var wasFinished = _rounds.CommittedBefore == records.Length;
+        if (AdoptFills(finished))
+            comparing = null;
         var stored = wasFinished ? ReadStored(finished) : null;
         var summary = stored ?? await WriteResultsAsync(finished, comparing, privacy, cancel);
         var words = CaseWords.Choose(_job.Source.Story, Plan.Model);
@@ -128,6 +133,17 @@ public sealed class SimulationRun
         if (earlier?.SetupSha256 != _identity.Setup || earlier.Rounds > Plan.LastRound)
             return false;
         return earlier.PlanSha256 != $"{_identity.Job.Hash}";
+    }
+
+    // All models of the comparison get the fills of the federated one. Returns whether that has changed the tables.
+    private bool AdoptFills(FinishedJob finished)
+    {
+        var refilled = _job.Refill(TrainedModel.ReadPlan(finished.Result).Preparation);
+        if (ReferenceEquals(refilled, _job))
+            return false;
+        _job = refilled;
+        _comparison = IComparison.Of(refilled, _threshold, _folder.Trainers);
+        return true;
     }
 
     private SimulatedPrivacy OpenLedgers()
@@ -155,7 +171,7 @@ public sealed class SimulationRun
             Storage = storage,
             Privacy = privacy,
             Start = _job.Start,
-            Judged = _comparison.TestPatients,
+            Judged = _job.Program is null ? preparation => _job.Refill(preparation).Data.Test : null,
         };
         await using var federation = InProcessFederation.Start(_identity.Job, hospitals, setup);
         return await await Task.WhenAny(failure.Task, federation.RunAsync(_rounds.Follow, cancel));
@@ -166,7 +182,7 @@ public sealed class SimulationRun
     {
         if (_results.Read() is not { Summary: var stored } || stored.WeightsSha256 != $"{finished.Weights.Hash}")
             return null;
-        if (stored.TestSha256 != RunIdentity.HashTest(_job, _threshold) || _options.Compares && !stored.IsCompared)
+        if (stored.TestSha256 != RunIdentity.HashTest(_job, _threshold) || Compares && !stored.IsCompared)
             return null;
         foreach (var warning in stored.Warnings)
             _observer.Note(warning);
@@ -185,7 +201,7 @@ public sealed class SimulationRun
         var trial = await _comparison.TestAsync(model.Weights, cancel);
         // A program may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
-        var compares = _options.Compares && isMeasured;
+        var compares = Compares && isMeasured;
         var others = compares
             ? await (comparing ?? TrainOthersAsync(cancel)).WaitAsync(cancel)
             : Baselines.LeftOut(_job.Data);

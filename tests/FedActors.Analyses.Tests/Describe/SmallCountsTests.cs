@@ -101,13 +101,6 @@ public sealed class SmallCountsTests
     [Test]
     public void A_column_with_few_values_does_not_name_them() => Assert.That(Shown(Words(2)).Words, Is.Empty);
 
-    [Test]
-    public void With_noise_a_small_count_hides_no_large_one()
-    {
-        var shown = new PatientStatistics(0, 1500, 1500, [], [Words(750, 747, 3)], null) { Noise = 15 }.WithoutSmallCounts(10);
-        Assert.That(shown.Columns.Single().Words.Select(word => word.Patients), Is.EqualTo((long[])[750, 747, -1]));
-    }
-
     private static ColumnDescription Words(params ImmutableArray<long> counts) => new(
         "x", "", counts.Sum(), 0, double.NaN, double.NaN, [], [], [.. counts.Select((count, i) => new WordCount($"{i}", count, []))]);
 

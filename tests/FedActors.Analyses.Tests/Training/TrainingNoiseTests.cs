@@ -27,7 +27,7 @@ public sealed class TrainingNoiseTests
     [Test]
     public void The_noise_is_the_least_that_keeps_epsilon_over_all_rounds_spare_ones_included()
     {
-        var terms = Local.Bind().Noise!.Price();
+        var terms = Local.Bind().Noise!.Budget.Terms;
         Assert.That(terms.Releases, Is.EqualTo(22));
         Assert.That(terms.Release.Steps, Is.EqualTo(5));
         Assert.That(terms.Cost.Epsilon, Is.LessThanOrEqualTo(2).And.GreaterThan(2 - 1e-6));
@@ -37,7 +37,7 @@ public sealed class TrainingNoiseTests
     public void A_given_noise_is_taken_as_it_is()
     {
         var job = Local.WithPrivacy(privacy => privacy with { Epsilon = null, NoiseMultiplier = 3 });
-        Assert.That(job.Bind().Noise!.Price().Release, Is.EqualTo(new DpEvent.SampledGaussian(0.2, 3, 5)));
+        Assert.That(job.Bind().Noise!.Budget.Terms.Release, Is.EqualTo(new DpEvent.SampledGaussian(0.2, 3, 5)));
     }
 
     [Test]
@@ -55,12 +55,13 @@ public sealed class TrainingNoiseTests
     public void The_evaluation_and_the_training_divide_the_budget()
     {
         var run = Shared.WithPrivacy(privacy => privacy with { EvaluationShare = 0.25 })
+            .WithEvaluation(evaluation => evaluation with { ByHospitals = true })
             .Open(AnalysisCatalog.BuiltIn.Create);
 
-        var costs = run.Limits.Noise.Select(noise => noise.Price(hospitals: 10).Cost.Epsilon);
+        var parts = run.Limits.Noise.Select(noise => noise.Parts * noise.Rounds);
 
-        Assert.That(costs, Is.EqualTo([1.5, 0.5]).Within(1e-5));
-        Assert.That(run.Price(hospitals: 10).Epsilon, Is.EqualTo(2));
+        Assert.That(parts, Is.EquivalentTo([1, 20, 7]), "the count, the training and the test");
+        Assert.That(run.Budget!.Terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
     }
 
     private static IEnumerable<PrivacyPlan> Changes()
@@ -138,12 +139,13 @@ public sealed class TrainingNoiseTests
     {
         var run = Shared.WithPrivacy(privacy => privacy with { MinimumSurvivors = 7, AssumedColluders = 2 }).Open();
         var noise = run.Limits.Noise.Single();
-        var terms = noise.Price(hospitals: 10);
-        Assert.That(terms.Release, Is.TypeOf<DpEvent.DistributedDiscreteGaussian>().With.Property("Shares").EqualTo(5));
+        var budget = noise.Budget;
+        var terms = budget.Terms;
+        Assert.That(noise.ChooseGrid(10).Shares, Is.EqualTo(5));
         Assert.That(terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
-        Assert.That(noise.ComputeEpsilon(10, noise.Releases), Is.EqualTo(terms.Cost.Epsilon));
-        Assert.That(noise.ComputeEpsilon(10, 1), Is.LessThan(terms.Cost.Epsilon));
-        Assert.That(noise.ComputeEpsilon(10, 0), Is.Zero);
+        Assert.That(budget.ComputeEpsilon(budget.Releases), Is.EqualTo(terms.Cost.Epsilon));
+        Assert.That(budget.ComputeEpsilon(1), Is.LessThan(terms.Cost.Epsilon));
+        Assert.That(budget.ComputeEpsilon(0), Is.Zero);
         Assert.That(PrivacyForecast.ComputeShown(run), Is.LessThanOrEqualTo(terms.Cost.Epsilon));
     }
 
@@ -155,16 +157,14 @@ public sealed class TrainingNoiseTests
         Assert.That(TrainingCheck.ListNoiseWarnings(Shared.Bind(), 10), Is.Empty);
     }
 
-    [TestCase(PrivacyMode.PatientLocal)]
-    [TestCase(PrivacyMode.PatientDistributed)]
-    public void A_program_can_have_noise_for_whole_hospitals_only(PrivacyMode forPatients)
+    [TestCase(PrivacyMode.Hospital, 0)]
+    [TestCase(PrivacyMode.PatientDistributed, 1)]
+    public void Noise_for_patients_says_what_it_trusts_in_a_program(PrivacyMode mode, int sentences)
     {
-        var accepted = Whole.ForProgram("chest", "weight 4")
-            .WithModel(model => model with { Sha256 = $"{Digest.Of("files"u8)}" });
+        var job = Shared.WithPrivacy(privacy => privacy with { Mode = mode, SamplingRate = 1 })
+            .ForProgram("chest", "weight 4").WithModel(model => model with { Sha256 = $"{Digest.Of("files"u8)}" });
 
-        var fault = accepted.WithPrivacy(privacy => privacy with { Mode = forPatients }).FindFaults(10).Single();
-
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((TrainingFaults.PrivacyNotTrained, "job.privacy.mode")));
-        Assert.That(accepted.FindFaults(10), Is.Empty);
+        Assert.That(job.FindFaults(10), Is.Empty);
+        Assert.That(job.Open().Limits.Trusted, Has.Length.EqualTo(sentences));
     }
 }

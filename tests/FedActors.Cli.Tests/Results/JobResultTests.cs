@@ -180,7 +180,7 @@ public sealed class JobResultTests
     [Test]
     public void With_noise_the_result_has_no_figure_that_the_budget_did_not_pay_for()
     {
-        using var job = Write(Large, Noise);
+        using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0, training.learning-rate = 1");
 
         var result = Simulate(job);
 
@@ -210,7 +210,7 @@ public sealed class JobResultTests
     [Test]
     public void Coefficients_that_no_sum_has_checked_come_with_a_warning()
     {
-        using var job = Write(Large, Noise);
+        using var job = Write(Large, $"{Noise}, training.learning-rate = 1");
 
         Assert.That(Simulate(job).Warnings.Select(warning => warning.Code), Does.Contain("FA-4088"));
         Assert.That(ReadReport(job), Does.Contain("FA-4088"));

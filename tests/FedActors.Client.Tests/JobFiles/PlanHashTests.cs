@@ -29,6 +29,7 @@ public sealed class PlanHashTests
         foreach (var property in SettingFields.Of(record.GetType()).Select(field => field.Property))
         {
             var value = property.GetValue(record);
+            value ??= property.PropertyType == typeof(Definition) ? new Definition("", "") : null;
             var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
             var isRecord = type.IsClass && type != typeof(string);
             foreach (var change in isRecord ? ChangeEach(value!) : [new Change(property.Name, Alter(value, type))])
@@ -49,6 +50,7 @@ public sealed class PlanHashTests
         ImmutableArray<string> texts => texts.Add(""),
         ImmutableArray<InputSettings> inputs => inputs.Add(new InputSettings("other")),
         ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
+        ImmutableArray<Definition> variables => variables.Add(new Definition("old", "x > 1")),
         ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
         _ when type == typeof(ImmutableArray<int>) => ImmutableArray.Create(77),

@@ -55,7 +55,7 @@ public sealed class InterleavedJobsTests
             Assert.That(ledger.Grants.Select(grant => grant.Charged),
                 Is.EqualTo(admitted.Select(job => released[job])));
             Assert.That(ledger.Spent, Is.EqualTo(RunInTurn(admitted, order, limit).Spent));
-            Assert.That(ledger.Spent,
+            Assert.That(ledger.Head.Spent,
                 Is.EqualTo(admitted.Aggregate(StartFilter(order), (filter, job) => filter.Add(Jobs[job])).Spent));
         }, iter: 500);
     }

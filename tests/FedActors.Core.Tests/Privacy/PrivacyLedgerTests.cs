@@ -140,7 +140,7 @@ public sealed class PrivacyLedgerTests
         var reconciled = stopped
             .Reconcile("Dr. Ode", "restored after a fire", null, backup.Head, default, Now).Next();
         Assert.That(reconciled.Spent.Epsilon,
-            Is.EqualTo(lost.Spent.Epsilon).Within(1e-12).And.GreaterThanOrEqualTo(lost.Spent.Epsilon));
+            Is.EqualTo(lost.Head.Spent.Epsilon).Within(1e-12).And.GreaterThanOrEqualTo(lost.Spent.Epsilon));
         Assert.That(reconciled.ReconciledAt, Is.EqualTo(lost.Head.Sequence + 1));
         Assert.That(reconciled.Witness(lost.Head, null, Now).Events(), Is.Empty, "the old head is accounted for");
         Assert.That(reconciled.Charge("a", 2).Refusal(), Is.InstanceOf<PrivacyRefusal.GrantExhausted>(),

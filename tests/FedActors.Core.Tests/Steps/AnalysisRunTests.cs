@@ -20,56 +20,59 @@ public sealed class AnalysisRunTests
 
     private static readonly JobContext Noisy = Plain.With(new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1));
 
+    private static readonly NoiseBudget Budget = new(Noisy.Privacy) { Parts = 4, DearestSum = 3 };
+
     [Test]
-    public void Each_step_with_noise_has_its_own_grant_and_all_cost_the_jobs_epsilon_together()
+    public void All_sums_of_a_job_share_one_grant_and_each_is_charged_with_its_parts()
     {
-        var run = Open(Noisy, planned: [0.25, 0.75], new Count(Noisy, 0.25), new Count(Noisy, 0.75));
+        var run = Open(Noisy, Budget, new Count(Budget, 1), new Count(Budget, 3));
 
         var first = run.PlanRound(State.Empty, Hospitals);
         var second = run.PlanRound(Fold(first), Hospitals);
         var charges = new[] { first.Price(new RoundId("job", 1, 1)), second.Price(new RoundId("job", 2, 1)) };
 
-        Assert.That(charges[0].PlanHash, Is.Not.EqualTo(charges[1].PlanHash));
-        Assert.That(charges.Select(charge => charge.Terms.Cost.Epsilon), Is.EqualTo(new[] { 0.25, 0.75 }).Within(0.01));
-        Assert.That(run.Price(Hospitals.Length).Epsilon, Is.InRange(1, 1.01));
+        Assert.That(charges[0].PlanHash, Is.EqualTo(charges[1].PlanHash));
+        Assert.That(charges.Select(charge => charge.Releases), Is.EqualTo([1, 3]));
+        Assert.That(charges.Select(charge => charge.Terms.Cost.Epsilon), Is.All.InRange(0.999, 1));
     }
 
     [Test]
     public void A_step_cannot_leave_out_the_noise_of_its_job() =>
-        AssertMismatch(() => Open(Noisy, planned: [1], new Count(Plain)).NextStep(State.Empty));
+        AssertMismatch(() => Open(Noisy, Budget, new Count(Budget: null)).NextStep(State.Empty));
+
+    [TestCase(0)]
+    [TestCase(4)]
+    public void A_step_takes_from_one_part_to_those_of_the_dearest_sum(int parts) =>
+        AssertMismatch(() => Open(Noisy, Budget, new Count(Budget, parts)).NextStep(State.Empty));
 
     [Test]
-    public void A_step_cannot_cost_more_than_was_planned() =>
-        AssertMismatch(() => Open(Noisy, planned: [0.5], new Count(Noisy, 1)).NextStep(State.Empty));
-
-    [Test]
-    public void A_step_cannot_choose_its_own_epsilon()
+    public void Neither_a_step_nor_its_analysis_can_choose_another_epsilon()
     {
-        var weaker = Noisy.With(Noisy.Privacy with { Epsilon = 8 });
+        var weaker = Budget with { Privacy = Noisy.Privacy with { Epsilon = 8 } };
 
-        AssertMismatch(() => Open(Noisy, planned: [1], new Count(weaker)).NextStep(State.Empty));
+        AssertMismatch(() => Open(Noisy, Budget, new Count(weaker)).NextStep(State.Empty));
+        AssertMismatch(() => Open(Noisy, weaker, new Count(weaker)));
     }
 
     [Test]
-    public void An_analysis_cannot_release_a_sum_that_it_has_not_planned()
+    public void An_analysis_cannot_spend_more_parts_than_its_budget_has()
     {
-        var run = Open(Noisy, planned: [1], new Count(Noisy), new Count(Noisy));
+        var run = Open(Noisy, Budget, new Count(Budget, 3), new Count(Budget, 2));
         var state = Fold(run.PlanRound(State.Empty, Hospitals));
 
         AssertMismatch(() => run.NextStep(state));
     }
 
-    [TestCase]
-    [TestCase(0.6, 0.6)]
-    [TestCase(1.5, -0.5)]
-    public void The_planned_steps_must_divide_the_jobs_budget(params double[] shares) =>
-        AssertMismatch(() => Open(Noisy, shares, new Count(Noisy)));
+    [Test]
+    public void An_analysis_must_plan_the_noise_of_its_job() =>
+        AssertMismatch(() => Open(Noisy, planned: null, new Count(Budget)));
 
     [Test]
     public void A_sum_with_too_small_a_share_of_the_patients_does_not_count()
     {
         var job = Plain with { Terms = Plain.Terms with { Cohort = new CohortRules { MinimumSampleShare = 0.5 } } };
-        var round = Open(job, planned: [], new Count(job) { FullWeight = 100 }).PlanRound(State.Empty, Hospitals);
+        var round = Open(job, planned: null, new Count(Budget: null) { FullWeight = 100 })
+            .PlanRound(State.Empty, Hospitals);
         var sum = AddZeros(round);
 
         Assert.That(round.FindShortage(sum with { TotalWeight = 50 }), Is.Null);
@@ -121,7 +124,7 @@ public sealed class AnalysisRunTests
     private static void AssertMismatch(Action code) =>
         Assert.That(Assert.Throws<FaultException>(code)!.Faults[0].Number, Is.EqualTo(SumFaults.SecaggPlanMismatch));
 
-    private static AnalysisRun Open(JobContext job, double[] planned, params Count[] steps) =>
+    private static AnalysisRun Open(JobContext job, NoiseBudget? planned, params Count[] steps) =>
         AnalysisRun.Open(job.Compile(), read => new Counts(read, planned, steps));
 
     private static State Fold(RoundTask round) => round.Run.Fold(round, AddZeros(round));
@@ -137,23 +140,24 @@ public sealed class AnalysisRunTests
         return code.Decode(sum.Words.ToArray(), round.Cohort.Length)!;
     }
 
-    private sealed record Count(JobContext Job, double Share = 1) : IQuestion
+    private sealed record Count(NoiseBudget? Budget, int Parts = 1) : IQuestion
     {
         public int Length => 1;
 
         public long? FullWeight { get; init; }
     }
 
-    private sealed class Counts(JobContext job, double[] planned, Count[] steps) : IAnalysis
+    private sealed class Counts(JobContext job, NoiseBudget? planned, Count[] steps) : IAnalysis
     {
         public Disclosure Limits { get; } =
-            new(steps.Length) { Noise = [.. planned.Select(share => StepNoise.ForSum(job, 1, share))] };
+            new(steps.Length) { Noise = planned is null ? [] : [StepNoise.ForSum(job, planned, 1, 1)] };
 
         public Step? NextStep(State state)
         {
             if (steps.ElementAtOrDefault(state.Sums) is not { } count)
                 return null;
-            return new SumStep("count", count.Job, count, count.Share) { FullWeight = count.FullWeight };
+            var noise = count.Budget is null ? null : StepNoise.ForSum(job, count.Budget, 1, count.Parts);
+            return new SumStep("count", job, count, noise) { FullWeight = count.FullWeight };
         }
 
         public State Fold(State state, OpenSum sum) => state;

@@ -634,6 +634,8 @@ public sealed class QueryFilesTests
             TimeLimit = TimeSpan.FromMilliseconds(200),
         };
         Assert.That(FaultOf(endless).What, Does.Contain("took longer"));
+        Assert.That(FaultOf(endless with { TimeLimit = TimeSpan.Zero }).What, Does.Contain("took longer"),
+            "The limit has passed before the query begins.");
         using var stop = new CancellationTokenSource(TimeSpan.FromMilliseconds(200));
         Assert.That(() =>
             PatientQuery.Read(endless with { TimeLimit = TimeSpan.FromMinutes(10) }, _ => false, stop.Token),

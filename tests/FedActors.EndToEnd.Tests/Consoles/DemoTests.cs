@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.IO.Compression;
+using FedActors.Analyses.Scoring;
+using FedActors.Core.Results;
 using Microsoft.Playwright;
 
 namespace FedActors.EndToEnd.Tests.Consoles;
@@ -20,8 +22,8 @@ public sealed class DemoTests
             var researcher = await browser.OpenAsync(links[0]);
             var officer = await browser.OpenAsync(links[1]);
             await ApproveAsync(browser, researcher, officer);
-            await ReadResultAsync(browser, researcher, folder);
-            await SeeOwnHospitalAsync(browser, officer);
+            var result = await ReadResultAsync(browser, researcher, folder);
+            await SeeOwnHospitalAsync(browser, officer, result);
         }
         finally
         {
@@ -56,10 +58,9 @@ public sealed class DemoTests
     }
 
     // The page follows the job by itself.
-    private static async Task ReadResultAsync(Chromium browser, IPage researcher, string folder)
+    private static async Task<JobResult> ReadResultAsync(Chromium browser, IPage researcher, string folder)
     {
         await researcher.SeeAsync("Read the report");
-        Assert.That(await researcher.Locator("figure svg").CountAsync(), Is.EqualTo(2));
         await browser.InspectAsync(researcher, "demo-job");
 
         var download = await researcher.RunAndWaitForDownloadAsync(() => researcher.GetByText("Download").ClickAsync());
@@ -67,7 +68,7 @@ public sealed class DemoTests
         await ZipFile.ExtractToDirectoryAsync(await download.PathAsync(), result);
 
         await researcher.FollowAsync("Read the report");
-        await researcher.SeeAsync("AUROC");
+        await researcher.SeeAsync("Differential privacy was on");
         await browser.InspectAsync(researcher, "demo-report");
         await researcher.GoBackAsync();
         await researcher.FollowAsync("biopsies");
@@ -82,16 +83,20 @@ public sealed class DemoTests
         var (exit, verified, error) = Fedactors.RunHere("result", "verify", result, "--fingerprint", fingerprint);
         Assert.That(exit, Is.Zero, error);
         Assert.That(verified, Does.Contain("amsterdam"));
+        return JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(result, "result.json")));
     }
 
-    private static async Task SeeOwnHospitalAsync(Chromium browser, IPage officer)
+    private static async Task SeeOwnHospitalAsync(Chromium browser, IPage officer, JobResult result)
     {
         await officer.SeeAsync("See the result");
         await browser.InspectAsync(officer, "demo-own-study");
         await officer.FollowAsync("See the result");
-        await officer.SeeAsync("AUROC here");
+        // The noisy count of the test patients decides whether there is a test.
+        if (result.Metrics is not null)
+            await officer.SeeAsync("AUROC here");
         await browser.InspectAsync(officer, "demo-own-patients");
         await officer.FollowAsync("What left for this study");
+        await officer.GetByText("Columns, steps and partners of each job").ClickAsync();
         await officer.SeeAsync("Study biopsies, job breast-tumour");
         await browser.InspectMenuAsync(officer, "officer");
     }

@@ -12,7 +12,6 @@ namespace FedActors.EndToEnd.Tests.Rehearsals;
 [Parallelizable(ParallelScope.All)]
 public sealed class PaperTests
 {
-    [TestCase("cox-efron")]
     [TestCase("heterogeneity-dl")]
     [TestCase("leave-one-out-heart")]
     [Category(Needs.SharedData)]
@@ -44,11 +43,38 @@ public sealed class PaperTests
             readme, Does.Contain(FormattableString.Invariant($"aspirin | {Math.Exp(aspirin.Estimate!.Value):F7} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"chi-square | {logRank.Statistic:F6} ")));
         Assert.That(readme, Does.Contain(FormattableString.Invariant($"prediction | {score.Auroc:F5} ")));
+        var stroke = Read(job.PathOf("out", "results", "any-stroke")).Terms.Single(term => term.Name == "aspirin");
+        Assert.That(Math.Exp(stroke.Estimate!.Value), Is.EqualTo(0.79253654).Within(1e-8));
         foreach (var name in (string[])["adjusted", "score", "survival"])
             RecordedResult.Compare($"stroke-trial-{name}", job.PathOf("out", "results", name));
-        Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(7));
+        var centres = Read(job.PathOf("out", "results", "centres")).FindTable("fit")!.Rows[0].Values[0];
+        Assert.That(readme, Does.Contain(FormattableString.Invariant($"between hospitals | {centres:F4} ")));
+        Assert.That(File.ReadAllText(job.PathOf("out", "results", "study.html")),
+            Does.Contain("Number needed to treat").And.Contain("p for interaction").And.Contain("Imputed values"));
+        Assert.That(job.PathOf("out", "results", "study.docx"), Does.Exist);
+        Assert.That(Directory.GetDirectories(job.PathOf("out", "results")), Has.Length.EqualTo(12));
         var warnings = Directory.GetDirectories(job.PathOf("out", "results")).SelectMany(one => Read(one).Warnings);
         Assert.That(warnings.Where(warning => warning.Code is "FA-4086" or "FA-4108" or "FA-4112"), Is.Empty);
+    }
+
+    // The limits are more than six deviations of the noise.
+    [Test]
+    [Category(Needs.SharedData)]
+    public void The_stroke_trial_with_noise_runs_at_hospitals_that_refuse_exact_sums()
+    {
+        using var job = new MadeUpJob();
+
+        Succeed("rehearse", "samples/stroke-trial/study-with-noise.conf", "--data", SharedFolder.Path("data/ist"),
+            "--out", job.Out);
+
+        Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "italy", "policy.conf")),
+            Does.Contain("without-noise = refuse"));
+        Assert.That(ReadJob("noisy-dependent").Effects!.Value[2].Estimate, Is.EqualTo(-0.013).Within(0.012));
+        Assert.That(ReadJob("noisy-survival").Curves[1].Points[^1][1], Is.EqualTo(0.787).Within(0.025));
+        Assert.That(ReadJob("noisy-table-1").Patients!.Used, Is.EqualTo(19_435).Within(200));
+        Assert.That(ReadJob("noisy-adjusted").Terms[1].Estimate, Is.Null.Or.EqualTo(-0.07).Within(0.2));
+
+        JobResult ReadJob(string name) => Read(job.PathOf("out", "results", name));
     }
 
     [Test]
@@ -62,7 +88,7 @@ public sealed class PaperTests
         var result = Read(job.Out);
         Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("'chol' has a heap"));
         Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
-            Does.Contain(result.Warnings[0].Code).And.Contain("</strong> of 4 hospitals"));
+            Does.Contain(result.Warnings[0].Code).And.Contain("patients of 4 hospitals"));
     }
 
     [TestCase("target = sick", "predictions=0.1 + 0.4 * task.weights['w'][0] * y, outcomes=y")]

@@ -22,16 +22,19 @@ public sealed class RehearseTests
     private const string Endless = "training.rounds = 100000";
     private const string Noise = "privacy { mode = patient-local, epsilon = 2 }";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     [Test]
-    public void Six_processes_export_the_result_of_the_main_sample_byte_for_byte()
+    public void Six_processes_train_the_main_sample_with_shared_noise()
     {
         using var job = new MadeUpJob();
 
-        var progress = AssertSameResult("samples/breast-tumour/job.conf", job);
+        var (exitCode, _, progress) = Fedactors.Run("rehearse", "samples/breast-tumour/job.conf", "--out", job.Out);
 
-        Assert.That(progress, Does.Contain("Round 60 is committed: 5 hospitals in"));
+        Assert.That(exitCode, Is.Zero, progress);
+        AssertSignedAndRecorded(job, progress);
+        var spent = Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
+            .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
+        Assert.That(spent, Is.EqualTo([2.0, 2.0, 2.0, 2.0, 2.0]).Within(1e-3));
+        Assert.That(TrainedModel.Read(job.Out).Parameters, Has.Length.EqualTo(31).And.Some.Not.Zero);
         Assert.That(Directory.GetDirectories(job.PathOf("out", "nodes")).Select(Path.GetFileName),
             Is.EquivalentTo(["hub", "amsterdam", "berlin", "madrid", "milan", "paris"]));
         foreach (var file in (string[])["node.conf", "log", "pid"])
@@ -64,15 +67,6 @@ public sealed class RehearseTests
 
         var patients = JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!["patients"]!;
         Assert.That(((int)patients["total"]!, (int)patients["used"]!), Is.EqualTo((150, 100)));
-    }
-
-    [Test]
-    [Category(Needs.SharedData)]
-    public void Real_nodes_export_the_simulated_result_of_the_sample_on_heart_disease()
-    {
-        using var job = new MadeUpJob();
-        AssertSameResult("samples/heart-disease/job.conf", job, "--data", SharedFolder.Path("data/heart-disease"),
-            "--set", "job.training.rounds=10");
     }
 
     [Test]
@@ -245,10 +239,10 @@ public sealed class RehearseTests
         Assert.That(ListProcesses(job), Is.Empty);
     }
 
-    private static string AssertSameResult(string file, MadeUpJob job, params string[] options)
+    private static string AssertSameResult(string file, MadeUpJob job)
     {
-        var rehearsed = Fedactors.Run(["rehearse", file, "--out", job.Out, .. options]);
-        var simulated = Fedactors.Run(["simulate", file, "--no-comparison", "--out", job.PathOf("simulated"), .. options]);
+        var rehearsed = Fedactors.Run("rehearse", file, "--out", job.Out);
+        var simulated = Fedactors.Run("simulate", file, "--no-comparison", "--out", job.PathOf("simulated"));
         Assert.That((rehearsed.ExitCode, simulated.ExitCode), Is.EqualTo((0, 0)), rehearsed.Error + simulated.Error);
         var models = Directory.GetFiles(job.PathOf("simulated"), "model.*");
         Assert.That(models, Has.Length.AtLeast(2));
@@ -273,8 +267,7 @@ public sealed class RehearseTests
         var verified = Fedactors.RunHere("result", "verify", job.Out, "--fingerprint", fingerprint, "--json");
         Assert.That(verified.ExitCode, Is.Zero, verified.Error);
         var result = JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!;
-        var signers = (bool)result["secureAggregation"]!["enabled"]! ? "computed" : "tookPart";
-        Assert.That($"{JsonNode.Parse(verified.Output)![signers]}", Is.EqualTo($"{result["hospitals"]}"));
+        Assert.That($"{JsonNode.Parse(verified.Output)!["computed"]}", Is.EqualTo($"{result["hospitals"]}"));
 
         var config = job.PathOf("out", "nodes", $"{result["hospitals"]![0]}", "node.conf");
         var listed = Fedactors.RunHere("releases", "list", "--config", config, "--json");
@@ -295,21 +288,8 @@ public sealed class RehearseTests
     private static async Task<Fedactors.RunningProcess> StartAsync(MadeUpJob job, string until, params string[] options)
     {
         var rehearsal = Fedactors.Start(["rehearse", job.JobFile, "--out", job.Out, .. options]);
-        var said = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        rehearsal.Said += Hear;
-        Hear(rehearsal.Heard);
-        if (await Task.WhenAny(said.Task, rehearsal.Ended, Task.Delay(Patience)) != said.Task)
-        {
-            rehearsal.Dispose();
-            Assert.Fail($"The rehearsal did not say '{until}'. It said:\n{rehearsal.Heard}");
-        }
+        await rehearsal.HearAsync(until);
         return rehearsal;
-
-        void Hear(string text)
-        {
-            if (text.Contains(until, StringComparison.Ordinal))
-                said.TrySetResult();
-        }
     }
 
     private static MadeUpJob WithProgram(string manner, string settings = "")

@@ -37,7 +37,7 @@ public sealed class ReleaseTests : IDisposable
 
         var entry = ReleaseEntry.DescribeVector(_site.Hospital, task.Permit, task.Offer, task.Round);
 
-        var exact = task.Round.Step.Noise!.Price(4).Cost.Epsilon;
+        var exact = task.Round.Step.Noise!.Budget.Terms.Cost.Epsilon;
         Assert.That(entry.Epsilon, Is.InRange(exact, exact * 1.001));
         Assert.That(entry.Noise, Is.EqualTo("patient-local"));
     }

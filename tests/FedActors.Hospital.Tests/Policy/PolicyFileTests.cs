@@ -24,7 +24,7 @@ public sealed class PolicyFileTests
         var policy = Read(Least);
         Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
             "ward", WithoutNoise.Refuse, [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
-            new CompositionRule(null, 0), 2000, 3, 0, 0.5, 1,
+            new CompositionRule(6, 1e-5), 2000, 3, 0, 0.5, 1,
             2000, 3, 1)));
         Assert.That(policy.Modes, Is.EqualTo(new[] { PrivacyMode.PatientLocal }));
     }

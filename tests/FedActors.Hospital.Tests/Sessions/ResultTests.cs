@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
+using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
@@ -127,8 +128,7 @@ public sealed class ResultTests : IDisposable
     [Test]
     public void No_hospital_releases_progress_or_a_result_that_an_officer_holds()
     {
-        var isAccepted = false;
-        _hub[4].Site = _hub[4].Site with { Review = _ => isAccepted };
+        var book = _hub.Review(4);
         _hub.RunRounds(Rounds);
         var result = Propose();
         var held = _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
@@ -139,7 +139,10 @@ public sealed class ResultTests : IDisposable
         var forged = others[0] with { Hospital = Ids[4] };
         Assert.That(_hub.Ask<Declined>(Ids[0], WantRelease(result, [.. others, forged])).Detail, Does.Contain("h5"));
 
-        isAccepted = true;
+        var (_, job, seen) = book.Events.OfType<StudyEvent.ResultHeld>().Single();
+        book.Add(new StudyEvent.ResultAccepted(default, job, Digest.Of("another result"u8), "officer"));
+        _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
+        book.Add(new StudyEvent.ResultAccepted(default, job, seen, "officer"));
         _hub.Ask<Released>(Ids[0], WantRelease(result, [.. others, .. Sign(result, Ids[4..])]));
     }
 

@@ -55,17 +55,6 @@ public sealed class SchedulerStateTests
         Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
 
     [Test]
-    public void A_study_is_proposed_once_and_a_changed_one_needs_another_name()
-    {
-        var study = new SignedStudy(default, MadeUpStudy.Plan([]), "ada", default);
-        var scheduler = With(state => state.DecidePropose(study, Now));
-
-        Assert.That(Events(scheduler.DecidePropose(study with { }, Now)), Is.Empty);
-        Assert.That(scheduler.DecidePropose(study with { Plan = study.Plan with { Columns = ["hiv"] } }, Now),
-            Is.InstanceOf<Decision<SchedulerEvent>.Rejected>());
-    }
-
-    [Test]
     public void An_abort_is_noted_once_and_the_job_keeps_its_turn_until_it_has_ended()
     {
         var scheduler = With(Submit("a"), state => state.DecideAbort("a", "why", Now));
@@ -169,10 +158,11 @@ public sealed class SchedulerStateTests
             "damaged" => pending with { Number = new FaultNumber(8111, ExitCode.Failed) },
             _ => null,
         });
-        var other = new SchedulerEvent.JobSubmitted(Now, "other", Sign("text") with { Study = key });
-        var before = With(Submit("a")).Apply(other);
+        var study = new SignedStudy(default, MadeUpStudy.Plan([]), "ada", default);
+        var other = new SchedulerEvent.JobSubmitted(Now, "other", MadeUpStudy.Wrap(MadeUpStudy.Job.Within("other")));
+        var before = With(Submit("a")).Apply(other).Apply(new SchedulerEvent.StudyProposed(Now, study));
 
-        var after = before.DecideReader(study: default, key, [.. answers], Now)
+        var after = before.DecideReader(study.Hash, key, [.. answers], Now)
             .Aggregate(before, (state, @event) => state.Apply(@event));
 
         Assert.That(after.Find("a")!.CheckReader(key) is null, Is.EqualTo(mayRead));

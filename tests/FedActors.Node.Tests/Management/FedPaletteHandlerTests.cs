@@ -116,6 +116,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
                     [new SchedulerProtocol.JobView(job, stage)],
                         [new HospitalView(new HospitalId("berlin"), false, null, null)]));
             });
+            Receive<SchedulerProtocol.StudiesWanted>(_ => Sender.Tell(new SchedulerProtocol.Studies([])));
             Receive<SchedulerProtocol.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
                 : new SchedulerProtocol.Refused([])));

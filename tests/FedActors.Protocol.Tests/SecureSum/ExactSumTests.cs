@@ -39,6 +39,7 @@ public sealed class ExactSumTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_vector_of_many_tiles_is_added_exactly()
     {
         using var consortium = new Consortium(3);

@@ -59,8 +59,9 @@ internal sealed class FaultSimulator : IDisposable
         var reader = ReaderKey.Sign(_reader.Public, _researcher);
         Person[] people = [new(Researcher, Role.Researcher, _researcher.Public) { Reader = reader }];
         Identity = new HubIdentity(hubKey, new Roster(hubKey.Public, members) { People = [.. people] });
-        Studies = Scenario.PlanStudies().ToDictionary(
-            study => study.Name, study => SignedStudy.Sign(federation: default, study, Researcher, _researcher));
+        Studies = Scenario.PlanStudies().ToDictionary(study => study.Name, Sign);
+        Amendments = Scenario.PlanStudies().SelectMany(Scenario.PlanAmendments).Select(Sign)
+            .ToLookup(study => study.Plan.Name);
         foreach (var (hospital, key) in keys)
             Hospitals.Add(hospital, new HospitalNode(this, hospital, key));
     }
@@ -86,7 +87,10 @@ internal sealed class FaultSimulator : IDisposable
 
     public HubIdentity Identity { get; }
 
+    /// <summary>The first versions. Each job names one of these.</summary>
     public Dictionary<string, SignedStudy> Studies { get; }
+
+    public ILookup<string, SignedStudy> Amendments { get; }
 
     /// <summary>The newest leader.</summary>
     public HubNode Hub { get; private set; } = null!;
@@ -187,12 +191,12 @@ internal sealed class FaultSimulator : IDisposable
         Invariants.Require(!text.Contains(OwnFaults.Unexpected.Code(), StringComparison.Ordinal), text);
         if (actor.Node is HubNode)
             Invariants.HubView.Note(Encoding.UTF8.GetBytes(text));
-        if (line.Severity == Severity.Debug)
-            return;
         Time.Note($"{actor} logs: {text}");
         if (actor.Node is HubNode && line.Severity != Severity.Info)
             HubWarnings.Add(text);
     }
+
+    private SignedStudy Sign(StudyPlan plan) => SignedStudy.Sign(federation: default, plan, Researcher, _researcher);
 
     private SiteKey CreateKey()
     {
@@ -209,6 +213,8 @@ internal sealed class FaultSimulator : IDisposable
         var delay = TimeSpan.Zero;
         foreach (var job in Scenario.Jobs)
             Time.After(delay += Time.UpTo(spread), () => _operator.Submit(job.Terms.Name));
+        foreach (var later in Amendments)
+            _operator.Propose([Studies[later.Key], .. later]);
         for (var second = 0; second < FaultsEnd.TotalSeconds - 1; second++)
             Time.After(TimeSpan.FromSeconds(second) + Time.UpTo(1), Disturb);
     }

@@ -31,6 +31,16 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
+    public void Amendments_and_reviews_break_no_invariant([Range(1, 3)] int seed) => RunAmended(seed);
+
+    [Test, Category("Slow")]
+    public void Amendments_and_reviews_break_no_invariant_with_more_seeds()
+    {
+        for (var seed = 4; seed <= 25; seed++)
+            RunAmended(seed);
+    }
+
+    [Test]
     public void A_seed_repeats_its_run_exactly_and_another_seed_does_not()
     {
         var first = Run(3).Time.Fingerprint;
@@ -86,6 +96,23 @@ public sealed class FaultSimulatorTests
             var run = Run(1, scenario with { FatalWrite = write });
             Assert.That(run.Invariants.Results, Is.EqualTo(undisturbed.Invariants.Results), $"write {write}");
             Assert.That(run.Invariants.Ends.Values.Single().Stage, Is.EqualTo(JobStage.Done), $"write {write}");
+        }
+    }
+
+    // Each sum has the same writes. So every seventh write still meets each kind of them.
+    [Test, Category("Slow")]
+    public void A_paper_with_noise_survives_a_kill_in_any_sum_within_its_epsilon()
+    {
+        var scenario = Calm with { Jobs = [Scenario.Paper("paper")] };
+        var undisturbed = Run(1, scenario);
+
+        for (var write = 1; write <= undisturbed.Writes; write += 7)
+        {
+            var run = Run(1, scenario with { FatalWrite = write });
+            Assert.That(run.Invariants.Ends.Values.Single().Stage, Is.EqualTo(JobStage.Done), $"write {write}");
+            Assert.That(run.Hospitals.Values.Select(own => own.Ledger.Ledger.Spent.Epsilon), Is.All.AtMost(2));
+            Assert.That(ListRounds(run, "paper").Select(round => round.Included.Length), Is.All.EqualTo(4),
+                $"write {write}");
         }
     }
 
@@ -159,6 +186,7 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Of_two_jobs_that_want_the_last_budget_one_finishes_and_the_other_costs_nothing([Range(1, 8)] int seed)
     {
         CompiledJob[] jobs = [Scenario.Noisy("one"), Scenario.Noisy("two")];
@@ -186,6 +214,7 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
+    [Category("Slow")]
     public void More_jobs_than_may_run_at_once_all_finish()
     {
         var count = SchedulerMachine.MostRunning + 3;
@@ -242,6 +271,20 @@ public sealed class FaultSimulatorTests
         }
         TestContext.Progress.WriteLine($"Seeds {first} to {seed - 1}: {moves} moves, {failures.Count} failures.");
         Assert.That(failures.Count, Is.Zero, string.Join('\n', failures));
+    }
+
+    private static void RunAmended(int seed)
+    {
+        var drawn = Scenario.Draw(new Timeline((ulong)seed));
+        var scenario = drawn with
+        {
+            Amends = true,
+            Unplanned = [.. drawn.Unplanned.Union(["first"])],
+            Reviewers = drawn.Hospitals[^(1 + seed % 2)..],
+            LongestDecision = 12,
+        };
+
+        Run((ulong)seed, scenario);
     }
 
     private static double? ReadSetting(string name) =>

@@ -36,7 +36,7 @@ internal sealed class HospitalNode : Node, IFoldCache
             Releases = Releases,
             Store = Store,
             Folds = this,
-            KeepResult = (job, result) => world.Invariants.CheckResult(job, result),
+            KeepResult = (job, outcome) => world.Invariants.CheckResult(job, [.. outcome.Result ?? []]),
             Studies = new SiteStudies(Officer, new StudyReader(Scenario.Analyse), world.Time),
             ReadPrivacy = () => _site!.Privacy!,
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
@@ -153,7 +153,10 @@ internal sealed class HospitalNode : Node, IFoldCache
         PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
         MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
         MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
-        AssumedColluders: 1);
+        AssumedColluders: 1)
+    {
+        ReviewsResults = scenario.Reviewers.Contains(Id),
+    };
 
     // The ledger is charged when the work begins. The answer comes later, if the node still lives.
     private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)

@@ -34,7 +34,9 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
 /// <item>Invariant 7: nothing acknowledged is lost. A sum and its offer are saved before they are sent.</item>
 /// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
-/// approved.</item>
+/// approved. A job of an amendment waits for the approval of that version, and no old version returns.</item>
+/// <item>No hospital lets a researcher read a result or its progress before each reviewing officer with patients in it
+/// has accepted it.</item>
 /// <item>The release record has one entry for each update and each signature, before they leave.</item>
 /// <item>The leading hub sends nothing to a hospital that its journal has suspended.</item>
 /// </list>
@@ -50,6 +52,7 @@ internal sealed class Invariants(FaultSimulator world)
     private readonly Dictionary<(Digest View, HospitalId Hospital), ByteString> _uploads = [];
     private readonly Dictionary<(RoundId Id, HospitalId Hospital), ImmutableArray<ByteString>> _shares = [];
     private readonly Dictionary<string, ReleasedResult> _released = [];
+    private readonly HashSet<(string Job, HospitalId Folder, HospitalId Part)> _folded = [];
     private readonly HashSet<HospitalId> _suspended = [];
 
     public HubView HubView { get; } = new();
@@ -95,7 +98,7 @@ internal sealed class Invariants(FaultSimulator world)
     {
         var id = task.Offer.Id;
         var job = task.Round.Run.Job;
-        var price = job.HasNoise ? 1 : 0;
+        var price = task.Round.Step.Noise?.Parts ?? 0;
         Require(charges == price, $"Invariant 3: {hospital} made an update for {id} with {charges} charges.");
         Require(update is not null || !job.HasNoise, $"{hospital} sends old noise for {id}.");
         Require(job.ShortName != Scenario.Refused || world.Liar.HasLied,
@@ -130,6 +133,7 @@ internal sealed class Invariants(FaultSimulator world)
         Require(!needsAll || sum.ListHospitals().SequenceEqual(world.Scenario.Hospitals),
             $"{hospital} folds a sum without noise that lacks a hospital of the study.");
 
+        _folded.UnionWith(sum.ListHospitals().Select(part => (id.Job, hospital.Id, part)));
         HubView.NoteSecret($"the sum of {id}", truth.Bytes);
         HubView.NoteHash($"the state after {id}", next.State.Hash);
         HubView.NoteSecret($"the model after {id}", next.State.Weights.ToBytes().AsSpan());
@@ -243,11 +247,25 @@ internal sealed class Invariants(FaultSimulator world)
                 Require(_shares[(response.Id, hospital.Id)].SequenceEqual(response.Shares),
                     $"{hospital} releases two sets of shares for {response.Id}.");
                 break;
+            case ResultProtocol.Released released:
+                CheckReview(hospital, released.Id.Job);
+                break;
+            case RoundProtocol.Reported reported:
+                CheckReview(hospital, reported.Id.Job);
+                break;
             case ResultProtocol.ResultAnswered answered:
                 Require(ListRecorded(hospital, answered.Id.Job).Any(entry => entry.Kind == ReleaseKind.Signature),
                     $"{hospital} signs a result, but its release record lacks the entry.");
                 break;
         }
+    }
+
+    private void CheckReview(HospitalNode sender, string job)
+    {
+        foreach (var reviewer in world.Scenario.Reviewers.Where(one => _folded.Contains((job, sender.Id, one))))
+            Require(world.Hospitals[reviewer].Officer.Events.OfType<StudyEvent.ResultAccepted>().Any(
+                seen => seen.Job == job),
+                $"{sender} opens {job} to its researcher before the officer of {reviewer} has seen the result.");
     }
 
     private static int CountRecorded(HospitalNode hospital, RoundId id) =>
@@ -280,6 +298,11 @@ internal sealed class Invariants(FaultSimulator world)
             $"Invariant 10: {hospital} releases for {job} without an approved study.");
         Require(((StudyEvent.StudyApproved)decision).Snapshot == _snapshots[(job, hospital.Id)],
             $"Invariant 10: {hospital} releases for {job} after its snapshot was replaced.");
+        var versions = book.OfType<StudyEvent.StudyReceived>().Select(entry => entry.Study.Plan)
+            .Where(study => study.Name == plan.Study).Select(study => study.Version).ToList();
+        Require(versions.SequenceEqual(versions.Distinct().Order()), $"An old version has returned at {hospital}.");
+        if (((StudyEvent.StudyApproved)decision).Version > 1)
+            return;
         var decided = book.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
         var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
             .Where(world.Scenario.IsUnplanned);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
@@ -21,7 +22,8 @@ internal sealed class Liar(FaultSimulator world)
         if (message is Offered { Previous: { } seen } && !_sums.Contains(seen))
             _sums.Add(seen);
         var canLie = message is Offered or Sums { Rounds.IsEmpty: false } or Inbox or Survivors or UnmaskRequest
-            or EpochProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseWanted;
+            or EpochProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseWanted
+            or StudyProtocol.StudyRelayed { Study.Plan.Version: > 1 };
         if (!canLie || !world.Strikes(world.Faults.Lie))
             return message;
 
@@ -38,6 +40,7 @@ internal sealed class Liar(FaultSimulator world)
             EpochProtocol.Members members => members with { Hellos = LeaveOut(members.Hellos) },
             ResultProtocol.ResultOffered offered =>
                 offered with { Result = offered.Result with { Content = Flip(offered.Result.Content) } },
+            StudyProtocol.StudyRelayed relayed => new StudyProtocol.StudyRelayed(Replace(relayed.Study)),
             _ => (ResultProtocol.ReleaseWanted)message with { Verdicts = [] },
         };
     }
@@ -54,6 +57,14 @@ internal sealed class Liar(FaultSimulator world)
             sum with { Contributions = swapped },
             sum with { Offer = sum.Offer with { Id = sum.Offer.Id with { Attempt = sum.Offer.Id.Attempt + 1 } } },
             other with { Offer = sum.Offer });
+    }
+
+    // Any other version, or the first one under a new number.
+    private SignedStudy Replace(SignedStudy study)
+    {
+        var first = world.Studies[study.Plan.Name];
+        var renumbered = first with { Plan = first.Plan with { Version = 4, Reason = "A lie." } };
+        return Time.Choose([first, renumbered, .. world.Amendments[first.Plan.Name]]);
     }
 
     private Offer Change(Offer offer) => Time.Choose(

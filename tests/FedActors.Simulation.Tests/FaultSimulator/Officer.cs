@@ -7,7 +7,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>A hospital's data officer, and the book of studies on the hospital's disk. The officer approves whatever
-/// arrives, after a while. Now and then, the officer withdraws or renews a snapshot.</summary>
+/// arrives, and accepts each result, after a while. Now and then, the officer withdraws or renews a snapshot.</summary>
 internal sealed class Officer(FaultSimulator world, HospitalId hospital) : MemoryBook
 {
     private const string Name = "officer";
@@ -18,15 +18,19 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
 
     public override void Add(StudyEvent @event)
     {
-        var isOfNode = @event is StudyEvent.StudyReceived or StudyEvent.JobReceived or StudyEvent.JobBegun;
+        var isOfNode = @event is StudyEvent.StudyReceived or StudyEvent.JobReceived or StudyEvent.JobBegun
+            or StudyEvent.ResultHeld;
         if (isOfNode && world.Strikes(world.Faults.WriteFailure))
             throw new FaultException(new Fault(HospitalFaults.StudyBookUnusable, "The disk is full.", "", ""));
         world.Time.Note($"the book of {hospital} gets {@event.GetType().Name}");
         base.Add(@event);
         if (@event is StudyEvent.StudyReceived { Study.Plan.Name: var study })
-            Later(() => Approve(study, TakeSnapshot()));
-        if (@event is StudyEvent.JobReceived { Name: var job } && world.Scenario.IsUnplanned(job))
+            Later(() => Decide(Read().FindStudy(study)!));
+        if (@event is StudyEvent.JobReceived { Name: var job } && world.Scenario.IsUnplanned(job)
+            && !world.Scenario.Amends)
             Later(() => Add(new StudyEvent.JobDecided(Now, job, Name, IsApproved: true, "")));
+        if (@event is StudyEvent.ResultHeld held)
+            Later(() => Add(new StudyEvent.ResultAccepted(Now, held.Job, held.Result, Name)));
     }
 
     /// <summary>
@@ -55,11 +59,24 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
             Approve(study.Plan.Name, study.Decisions.OfType<StudyEvent.StudyApproved>().Last().Snapshot);
     }
 
-    private void Approve(string study, Digest snapshot) =>
-        Add(new StudyEvent.StudyApproved(Now, study, Name, snapshot, MadeUpData.PatientsEach, world.Scenario.Allowance)
+    private void Decide(StudyEntry study)
+    {
+        if (!study.WasApproved)
+            Approve(study.Plan.Name, TakeSnapshot());
+        else if (study is { Approval: { } approval, Amendment: not null })
+            Approve(study.Plan.Name, approval.Snapshot);
+    }
+
+    private void Approve(string name, Digest snapshot)
+    {
+        var study = Read().FindStudy(name)!;
+        Add(new StudyEvent.StudyApproved(Now, name, Name, snapshot, MadeUpData.PatientsEach)
         {
-            Keys = Read().FindStudy(study)!.Keys,
+            Version = study.Newest.Plan.Version,
+            Number = study.Approvals.Select(approval => approval.Snapshot).Append(snapshot).Distinct().Count(),
+            Keys = study.Keys,
         });
+    }
 
     private Digest TakeSnapshot() => Digest.Of(BitConverter.GetBytes(++_snapshots));
 

@@ -1,6 +1,7 @@
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -15,6 +16,14 @@ internal sealed class Operator(FaultSimulator world)
     {
         var study = world.Studies[Scenario.ChooseStudy(job)];
         Insist(new SchedulerProtocol.Propose(study), then: () => Insist(world.Sign(job), then: () => { }));
+    }
+
+    /// <summary>Proposes the versions of a study, each a while after the last.</summary>
+    public void Propose(SignedStudy[] versions)
+    {
+        if (versions is [var next, .. var later])
+            world.Time.After(
+                world.Time.UpTo(8), () => Insist(new SchedulerProtocol.Propose(next), () => Propose(later)));
     }
 
     /// <summary>Pauses or aborts a job, or suspends a hospital. <see cref="Restore"/> undoes this.</summary>

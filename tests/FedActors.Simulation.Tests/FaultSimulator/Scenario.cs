@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Training;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
@@ -58,8 +60,15 @@ internal sealed record Scenario(
     /// <summary>The names of the jobs that their studies have not planned.</summary>
     public ImmutableArray<string> Unplanned { get; init; } = [];
 
-    /// <summary>How many unplanned jobs without noise each approval allows.</summary>
+    /// <summary>How many jobs each study may explore with.</summary>
     public int Allowance { get; init; }
+
+    /// <summary>Whether the unplanned jobs wait for an amendment that plans them. Else each waits for a decision of its
+    /// own. A third, narrower version follows.</summary>
+    public bool Amends { get; init; }
+
+    /// <summary>The hospitals whose officers see each result first.</summary>
+    public ImmutableArray<HospitalId> Reviewers { get; init; } = [];
 
     /// <summary>The longest time that a data officer needs for a decision, in seconds.</summary>
     public double LongestDecision { get; init; }
@@ -90,7 +99,18 @@ internal sealed record Scenario(
         group job by job.Terms.Study into study
         select new StudyPlan(
             study.Key, "A test.", "", DateOnly.MaxValue, [FaultSimulator.Researcher], Hospitals, Dataset,
-            ["*"], [.. study.Where(job => !Unplanned.Contains(job.Terms.Name))], new PrivacyBudget(100, 0.1));
+            ["*"], [.. study.Where(job => !Unplanned.Contains(job.Terms.Name))], new PrivacyBudget(100, 0.1))
+        {
+            Explore = new([new OlderThanMean().Name], Allowance),
+        };
+
+    /// <summary>The versions after the first.</summary>
+    public StudyPlan[] PlanAmendments(StudyPlan first)
+    {
+        var all = Jobs.RemoveAll(job => job.Terms.Study != first.Name);
+        var wider = first with { Version = 2, Reason = "More.", Purpose = "A larger test.", Jobs = all };
+        return Amends ? [wider, wider with { Version = 3, Reason = "Less.", Ends = first.Ends.AddDays(-1) }] : [];
+    }
 
     public static Scenario Draw(Timeline time)
     {
@@ -135,6 +155,16 @@ internal sealed record Scenario(
         return Plan(name, rounds).With(privacy).WithTraining(training => training with { LocalSteps = 1 }).Compile();
     }
 
+    /// <summary>A regression with noise, whose sums have different prices. It has the default reserve.</summary>
+    public static CompiledJob Paper(string name) => JobFile.Of($$"""
+        job {
+          name = {{name}}, analysis = regression, family = binomial, formula = "y ~ x"
+          dataset = {{Dataset}}, dictionary { x { type = number, minimum = 0, maximum = 9 }, y.type = boolean }
+          privacy { mode = patient-distributed, epsilon = 2 }
+          cohort.deadline = 10s, secure-aggregation.phase-deadline = 10s
+        }
+        """, "job.conf", []).Compile().Within(ChooseStudy(name));
+
     public static CompiledJob Forbidden(ImmutableArray<HospitalId> hospitals) =>
         RequireAll(Noisy(Refused, MostRounds), hospitals);
 
@@ -151,8 +181,10 @@ internal sealed record Scenario(
 
     public static IAnalysis Analyse(JobContext job)
     {
-        if (job.Settings.Analysis != TrainKind.Key)
+        if (job.Settings.Analysis == new OlderThanMean().Name)
             return new OlderThanMean().Create(job);
+        if (job.Settings.Analysis != TrainKind.Key)
+            return AnalysisCatalog.BuiltIn.Create(job);
         // A later job can only start from a result that describes its model.
         var description = new Publication(new Disclosure(0), (_, result) => result.WithModel(TrainKind.Bind(job)));
         return new Sequence(Plans.OnlyTraining(job), description);

@@ -46,8 +46,50 @@ public sealed class EqualToRTests
         Assert.That(reference.Compare(result), Is.Empty);
     }
 
+    [TestCase("marginal-interaction")]
+    [TestCase("marginal-four-levels")]
+    [TestCase("marginal-offset")]
+    [TestCase("subgroups-logistic")]
+    [TestCase("subgroups-adjusted")]
+    [TestCase("subgroups-cox")]
+    [TestCase("subgroups-logistic", true)]
+    [TestCase("subgroups-adjusted", true)]
+    [TestCase("subgroups-cox", true)]
+    [TestCase("likelihood-rare", true)]
+    [TestCase("likelihood-poisson", true)]
+    [TestCase("likelihood-cox", true)]
+    [TestCase("imputation-real-gaps")]
+    [TestCase("imputation-gaussian")]
+    [TestCase("imputation-cox")]
+    [TestCase("glmer-quadrature")]
+    [TestCase("glmer-small-hospitals")]
+    [TestCase("glmer-poisson")]
+    [TestCase("lmer-countries")]
+    [TestCase("ordinal-outcome")]
+    [TestCase("ordinal-three-levels")]
+    [TestCase("ordinal-many-levels")]
+    [TestCase("multinomial-pain")]
+    [TestCase("multinomial-cause")]
+    [TestCase("multinomial-interaction")]
+    [TestCase("fine-gray-stroke")]
+    [TestCase("fine-gray-other")]
+    [TestCase("fine-gray-breslow")]
+    [TestCase("rmst-aspirin")]
+    [TestCase("rmst-short")]
+    [TestCase("rmst-censored")]
+    [Category(Needs.SharedData)]
+    public async Task The_methods_for_reviewers_give_the_figures_of_R(string name, bool testsLikelihood = false)
+    {
+        var reference = new ReviewerCase(name);
+
+        var result = await Paper.RunTextAsync(reference.WriteJob(testsLikelihood), reference.Folder);
+
+        Assert.That(string.Join('\n', reference.Compare(result, testsLikelihood)), Is.Empty);
+    }
+
     // reference.R writes these cases.
     [TestCaseSource(nameof(ListMadeUpCases))]
+    [Category("Slow")]
     public async Task Made_up_patients_give_the_figures_of_R(int number)
     {
         var reference = MadeUpCases[number]!;

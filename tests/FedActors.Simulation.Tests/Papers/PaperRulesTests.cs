@@ -49,10 +49,7 @@ public sealed class PaperRulesTests
         Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(warnings).Contain("AUROC lies below 0.5"));
     }
 
-    [TestCase(
-        $"{Logistic}, formula = \"sick ~ age\", privacy {{ mode = patient-distributed, epsilon = 1 }}", "no proof")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", privacy { mode = patient-local, "
-        + "epsilon = 1 }", "no proof")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", times = [7]", "only family = piecewise-exponential")]
     [TestCase(
         $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
     [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]

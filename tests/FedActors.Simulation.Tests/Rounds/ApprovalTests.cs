@@ -28,6 +28,7 @@ public sealed class ApprovalTests : IDisposable
     private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"),
         new("rome")];
     private static readonly Digest Rows = Digest.Of("rows"u8);
+    private static readonly Definition High = new("high", "x >= 5");
 
     private readonly Dictionary<string, SiteKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
         .ToDictionary(name => name, _ => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true));
@@ -35,7 +36,7 @@ public sealed class ApprovalTests : IDisposable
     private readonly StudyReader _reader = new(AnalysisCatalog.BuiltIn.Create);
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly MemoryBook _book = new();
-    private readonly SignedStudy _study;
+    private SignedStudy _study;
     private ImmutableArray<Person> _people;
     private WithoutNoise _rule = WithoutNoise.AnyHospitals;
 
@@ -148,7 +149,7 @@ public sealed class ApprovalTests : IDisposable
     [Test]
     public void Under_the_stricter_rule_a_job_must_be_signed_with_all_hospitals()
     {
-        Approve(unplannedJobs: 1);
+        Approve(exploring: 1);
         var lenient = Submit("planned", Describe);
         var strict = (Sign(Write("strict", Describe)) with { NeedsAll = true }).SignedBy(_keys["rita"]);
         Relay(new JobRelayed(strict));
@@ -185,6 +186,19 @@ public sealed class ApprovalTests : IDisposable
 
         Assert.That(Judge.Judge(first).Verdict, Is.EqualTo(Verdict.Approved));
         Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.StudyBudgetSpent));
+    }
+
+    [TestCase(7, true)]
+    [TestCase(10, false)]
+    public void A_study_of_epsilon_1_adds_its_jobs_of_epsilon_three_tenths_by_Renyi_composition(int count, bool fit)
+    {
+        const string Noise = $"{Describe}, privacy {{ mode = patient-distributed, epsilon = 0.3 }}";
+        var jobs = Enumerable.Range(0, count).Select(number => Write($"job-{number}", Noise));
+        var plan = _study.Plan with { Jobs = [.. jobs], Budget = new PrivacyBudget(1, 1e-6) };
+
+        var refusal = Relay(new StudyRelayed(SignedStudy.Sign(default, plan, "rita", _keys["rita"])));
+
+        Assert.That(refusal, fit ? Is.Null : Is.EqualTo(JobFaults.StudyBudgetSpent));
     }
 
     [Test]
@@ -226,7 +240,7 @@ public sealed class ApprovalTests : IDisposable
     [Test]
     public void An_allowance_of_one_unplanned_job_lets_only_the_first_one_run()
     {
-        Approve(unplannedJobs: 1);
+        Approve(exploring: 1);
         var first = Submit("first", Describe);
         var second = Submit("second", Describe);
         var planned = Submit("planned", Describe);
@@ -238,26 +252,155 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
-    [TestCase("formula = \"x ~ 1\"", Verdict.Approved)]
-    [TestCase("formula = \"x ~ 1\", by-hospital = on", Verdict.Pending)]
-    [TestCase("formula = \"I(x / 10) ~ 1\"", Verdict.Pending)]
-    public void An_allowance_covers_no_arithmetic_and_no_figures_of_single_hospitals(string keys, Verdict verdict)
+    [TestCase("formula = \"x ~ y\"", null)]
+    [TestCase("formula = \"x ~ high * y\", population = many", null)]
+    [TestCase("formula = \"x ~ 1\", by-hospital = on", "figures of single hospitals")]
+    [TestCase("formula = \"I(x / 10) ~ 1\"", "the expression 'I(x/10)'")]
+    [TestCase("formula = \"x ~ y:I(x > 5)\"", "the expression 'I(x > 5)'")]
+    [TestCase("formula = \"x ~ cut(x, c(0, 3, 10))\"", "the expression 'cut(x, c(0, 3, 10))'")]
+    [TestCase("formula = \"x ~ 1\", weights = \"x + 1\", weights-are = sampling", "the expression 'x + 1'")]
+    [TestCase("family = cox, formula = \"Surv(3.5, x, y) ~ high\"", "the expression '3.5'")]
+    [TestCase("formula = \"x ~ 1\", where = \"x>=4\"", "the filter 'x >= 4'")]
+    [TestCase("formula = \"x ~ 1\", where = \"x>=5\"", "the filter 'x >= 5'")]
+    [TestCase("formula = \"x ~ own\", variables.own.is = \"x > 7\"", "the variable 'x > 7'")]
+    [TestCase("formula = \"x ~ 1\", populations.own.where = \"x > 7\", population = own", "the population 'x > 7'")]
+    public void A_job_within_the_vocabulary_runs_and_any_other_names_what_needs_an_amendment(
+        string keys, string? excess)
     {
-        Approve(unplannedJobs: 1);
+        Draft(plan => plan with { Variables = [High], Populations = [new("many", "x >= 2")] });
+        Approve(exploring: 1);
 
-        var job = Submit(Compile($$"""
-            job { name = other, analysis = regression, family = gaussian, {{keys}}
-              dataset = ward, {{SmallFederation.Dictionary}} }
-            """));
+        var answer = Ask(Submit(Regress(keys)));
 
-        Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(verdict));
+        Assert.That(answer.Verdict, Is.EqualTo(excess is null ? Verdict.Approved : Verdict.Pending));
+        Assert.That(answer.Reason ?? "", Does.Contain(excess ?? ""));
+    }
+
+    [TestCase("x ~ ifelse(x > 3, 1, 0)", Verdict.Approved)]
+    [TestCase("x ~ y + ifelse(x > 4, 1, 0)", Verdict.Pending)]
+    [TestCase("x ~ ifelse(x > 3, 1.000000000000002, 0)", Verdict.Pending)]
+    [TestCase("x ~ y:ifelse(x > 3, 1, 0)", Verdict.Pending)]
+    public void A_planned_job_without_some_of_its_terms_is_within_the_vocabulary(string formula, Verdict verdict)
+    {
+        Draft(plan => plan with { Jobs = [Regress("formula = \"x ~ y + ifelse(x > 3, 1, 0)\"", "planned")] });
+        Approve(exploring: 1);
+
+        Assert.That(Ask(Submit(Regress($"formula = \"{formula}\""))).Verdict, Is.EqualTo(verdict));
+    }
+
+    [Test]
+    public void A_job_of_an_amendment_waits_for_its_approval_while_the_earlier_version_goes_on()
+    {
+        Approve(exploring: 5);
+        Amend(plan => plan with { Variables = [High] });
+        var added = Submit(Regress("formula = \"x ~ high\""));
+
+        Assert.That(Judge.Judge(added).Reason, Does.Contain("approved version 2"));
+        Assert.That(Ask(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
+        Approve();
+        Assert.That(Judge.Judge(added).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void A_narrower_version_counts_at_once_and_the_wider_one_cannot_return()
+    {
+        Approve(exploring: 5);
+        var wider = _study;
+
+        Amend(plan => plan with { Columns = ["x"], Jobs = [] });
+        Assert.That(Judge.Judge(_study.Hash).Verdict, Is.EqualTo(Verdict.Approved));
+
+        _study = wider;
+        Relay(new StudyRelayed(wider));
+        Assert.That(Ask(Submit(Regress("formula = \"x ~ y\""))).Number, Is.EqualTo(JobFaults.JobBeyondStudy));
+        Draft(plan => plan with { Version = 2, Reason = "A second version 2." });
+        Assert.That(Relay(new StudyRelayed(_study)), Is.EqualTo(JobFaults.StudyNameTaken));
+    }
+
+    [Test]
+    public void A_variable_keeps_its_meaning_in_jobs_and_in_versions_even_after_its_removal()
+    {
+        Draft(plan => plan with { Variables = [High] });
+        Approve(exploring: 5);
+        var approved = _study;
+        var changed = High with { Is = "x >= 9" };
+        Draft(plan => plan with { Variables = [changed] });
+        var job = Regress("formula = \"x ~ high\"");
+        _study = approved;
+
+        Assert.That(Relay(new JobRelayed(Sign(job))), Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(Amend(plan => plan with { Variables = [] }), Is.Null);
+        Assert.That(Amend(plan => plan with { Variables = [changed] }), Is.EqualTo(StudyFaults.AmendmentImpossible));
+    }
+
+    [Test]
+    public void A_column_cannot_become_a_variable_under_the_definitions_that_read_it()
+    {
+        Draft(plan => plan with { Variables = [High], Jobs = [] });
+        Approve();
+
+        var refusal = Amend(plan => plan with { Columns = ["y"], Variables = [new("X", "y * 9") { Step = 1 }, High] });
+
+        Assert.That(refusal, Is.EqualTo(StudyFaults.AmendmentImpossible));
+    }
+
+    [Test]
+    public void Only_the_people_of_the_newest_version_can_amend_it()
+    {
+        Approve();
+        var stolen = _study.Plan with { Version = 2, Reason = "Mine.", People = ["sam"] };
+
+        var refusal = Relay(new StudyRelayed(SignedStudy.Sign(default, stolen, "sam", _keys["sam"])));
+
+        Assert.That(refusal, Is.EqualTo(JobFaults.NotInStudy));
+    }
+
+    [Test]
+    public void A_retraction_ends_the_study_for_good()
+    {
+        Approve();
+        var job = Submit("planned", Describe);
+
+        Amend(plan => plan with { IsRetracted = true });
+
+        Assert.That(Judge.Judge(job).Number, Is.EqualTo(StudyFaults.StudyEnded));
+        Assert.That(Amend(plan => plan with { IsRetracted = false }), Is.EqualTo(StudyFaults.StudyEnded));
+    }
+
+    [Test]
+    public void A_planned_job_runs_once_more_after_a_renewal_and_exploring_stops()
+    {
+        Approve(exploring: 1);
+        Begin(Submit("planned", Describe));
+        Begin(Submit("explored", Describe));
+        var second = Submit("planned.run2", Describe);
+        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Pending));
+
+        Approve(snapshot: Digest.Of("corrected"u8));
+
+        Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
+        Begin(second);
+        Assert.That(Ask(Submit("planned.run3", Describe)).Reason, Does.Contain("Exploring waits"));
+    }
+
+    [Test]
+    public void A_renewal_that_a_hospital_has_not_signed_allows_no_second_run()
+    {
+        Approve();
+        Begin(Submit("planned", Describe));
+        var claimed = new SignedSnapshot(Hospitals[1], new(2, default)).SignedBy(_keys["hub"], _study);
+        var second = Sign(Write("planned.run2", Describe)) with { Snapshots = [claimed] };
+
+        Relay(new JobRelayed(second));
+
+        Assert.That(Judge.Judge(second.Hash).Verdict, Is.EqualTo(Verdict.Pending));
     }
 
     [TestCase("", Verdict.Pending)]
     [TestCase("training.algorithm = newton", Verdict.Approved)]
     public void An_allowance_covers_no_training_by_gradient_steps(string keys, Verdict verdict)
     {
-        Approve(unplannedJobs: 1);
+        Approve(exploring: 1);
 
         var job = Submit("other", keys);
 
@@ -282,7 +425,7 @@ public sealed class ApprovalTests : IDisposable
     [Test]
     public void After_a_restore_a_job_needs_the_ledger_the_study_and_its_own_approval()
     {
-        Approve(unplannedJobs: 5);
+        Approve(exploring: 5);
         var done = Submit("done", Describe);
         var begun = Submit("begun", Describe);
         Begin(done);
@@ -292,7 +435,7 @@ public sealed class ApprovalTests : IDisposable
         Digest[] jobs = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
-        Approve(unplannedJobs: 5);
+        Approve(exploring: 5);
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
         foreach (var job in (string[])["done", "begun", "planned", "unplanned"])
@@ -355,15 +498,34 @@ public sealed class ApprovalTests : IDisposable
     private FaultNumber? Relay(StudyProtocol.IQuestion relayed) =>
         (new StudyInbox(Site, _ => { }).Receive(relayed) as Answered)?.Answers.Single().Number;
 
-    private void Approve(int unplannedJobs = 0, Digest? snapshot = null)
+    // Other rows are a renewal.
+    private void Approve(int exploring = 0, Digest? snapshot = null)
     {
+        if (exploring > 0)
+            Draft(plan => plan with { Explore = new(["describe", "regression", "train"], exploring) });
         Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
-        _book.Add(
-            new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24, unplannedJobs)
-            {
-                Keys = MemberKey.List(_study.Plan, Site.GatherFacts().Roster),
-            });
+        _book.Add(new StudyEvent.StudyApproved(_clock.GetUtcNow(), "trial", "officer", snapshot ?? Rows, 24)
+        {
+            Version = _study.Plan.Version,
+            Number = snapshot is null ? 1 : 2,
+            StopsExploring = snapshot is not null,
+            Keys = MemberKey.List(_study.Plan, Site.GatherFacts().Roster),
+        });
     }
+
+    private void Draft(Func<StudyPlan, StudyPlan> change) =>
+        _study = SignedStudy.Sign(default, change(_study.Plan), "rita", _keys["rita"]);
+
+    private FaultNumber? Amend(Func<StudyPlan, StudyPlan> change)
+    {
+        Draft(plan => change(plan) with { Version = plan.Version + 1, Reason = "A test." });
+        return Relay(new StudyRelayed(_study));
+    }
+
+    private CompiledJob Regress(string keys, string name = "other") => JobFile.Of($$"""
+        job { name = {{name}}, analysis = regression, family = gaussian, {{keys}}
+          dataset = ward, {{SmallFederation.Dictionary}} }
+        """, "job.conf", [], study: _study.Plan).Compile().Within("trial");
 
     // Relays a job of the study's researcher, and returns its hash.
     private Digest Submit(string name, string keys) => Submit(Write(name, keys));
@@ -380,6 +542,8 @@ public sealed class ApprovalTests : IDisposable
         var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
         return new SignedJob(_study.Hash, job, outline, NeedsAll: false, author).SignedBy(_keys[author]);
     }
+
+    private Answer Ask(Digest job) => Judge.Judge(job);
 
     private void Begin(Digest job) => _book.Add(Judge.Begin(_book.Read().FindJob(job)!, plan: job));
 }

@@ -112,6 +112,7 @@ public class HeartDiseaseTests
     [TestCase("FedAdam100", Algorithm.FedAdam, 0.01, 0.01)]
     [TestCase("FedYogi100", Algorithm.FedYogi, 0.003162, 0.01)]
     [TestCase("FedAdagrad100", Algorithm.FedAdagrad, 0.003162, 0.316228)]
+    [Category("ManyRuns")]
     public void A_strategy_under_the_published_recipe_has_the_published_accuracies_within_their_spread(
         string row, Algorithm algorithm, double rate, double serverRate)
     {
@@ -135,6 +136,7 @@ public class HeartDiseaseTests
     [TestCase("Local 2")]
     [TestCase("Local 3")]
     [TestCase("Pooled Training")]
+    [Category("ManyRuns")]
     public void One_table_under_the_published_recipe_has_the_published_accuracies_within_their_spread(string row)
     {
         var data = LoadStandardised();

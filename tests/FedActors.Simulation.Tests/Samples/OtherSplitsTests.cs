@@ -56,6 +56,7 @@ public class OtherSplitsTests
         "summary_wdbc.csv", "wdbc5", seed => LoadBiopsies(Drawn(Biopsies, seed)));
 
     [Test]
+    [Category("ManyRuns")]
     public void Heart_patients_split_in_ten_ways_give_the_reference_means_and_spreads()
     {
         Patient[] patients = [.. SharedFolder.Reference("heart_flamby_split.csv")
@@ -75,6 +76,7 @@ public class OtherSplitsTests
     }
 
     [Test, Category("Slow")]
+    [Category("ManyRuns")]
     public void Stroke_patients_split_in_ten_ways_give_the_reference_means_and_spreads()
     {
         string[][] countries =

@@ -42,6 +42,7 @@ public class PerceptronTests
     }
 
     [TestCaseSource(nameof(OtherData))]
+    [Category("ManyRuns")]
     public void On_other_targets_and_splits_federated_training_matches_pooled_and_beats_training_alone(
         Func<FederatedData> load)
     {

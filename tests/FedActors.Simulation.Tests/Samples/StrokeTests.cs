@@ -95,7 +95,7 @@ public class StrokeTests
         Assert.That(Math.Round(ensemble.Of(Metric.Auroc), 5), Is.EqualTo(SharedFolder.Number(row[3])));
     }
 
-    [Test, Category("Slow")]
+    [Test, Category("ManyRuns")]
     public void Forty_nine_hospitals_over_five_seeds_give_the_reference_means()
     {
         var seeds = Enumerable.Range(1, 5).Select(seed =>

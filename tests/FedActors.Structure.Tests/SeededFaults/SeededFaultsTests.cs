@@ -19,6 +19,8 @@ public class SeededFaultsTests
 {
     private const string Switch = "static class Seeded { public static int Fault; }";
 
+    private const string Simulator = "The_fixed_seeds_break_no_invariant";
+
     // They hold the tests that must turn red.
     private static readonly string[] TestAssemblies =
     [
@@ -51,14 +53,15 @@ public class SeededFaultsTests
     public void The_unbroken_code_is_green()
     {
         // The fault simulator takes minutes, and its own project runs it on the unbroken code.
-        var red = Faults.Select(fault => fault.Red).Except(["The_fixed_seeds_break_no_invariant"]).ToArray();
+        var red = Faults.Select(fault => fault.Red).Except([Simulator]).ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
         var results = RunAgainst(fault: 0, red);
         Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
         Assert.That(results.Sum(result => result.FailCount), Is.Zero, string.Join('\n', results.Select(Messages)));
     }
 
-    [TestCaseSource(nameof(Faults))]
+    [TestCaseSource(nameof(ListDirectFaults))]
+    [TestCaseSource(nameof(ListSimulatedFaults), Category = "ManyRuns")]
     public void A_broken_rule_turns_its_test_red(Fault fault)
     {
         Environment.SetEnvironmentVariable("FEDACTORS_FAULTS_SEED", fault.Seed);
@@ -69,6 +72,12 @@ public class SeededFaultsTests
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
         TestContext.Out.WriteLine(Messages(result).Trim().Split('\n')[0]);
     }
+
+    private static IEnumerable<Fault> ListDirectFaults() => Faults.Except(ListSimulatedFaults());
+
+    // Without a seed, the simulator searches until it finds the fault.
+    private static IEnumerable<Fault> ListSimulatedFaults() =>
+        Faults.Where(fault => fault is { Red: Simulator, Seed: "" });
 
     private static byte[] Compile(Source source)
     {

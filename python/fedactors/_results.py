@@ -1,0 +1,248 @@
+"""The results of jobs, with the names of statsmodels. The program has computed every number."""
+
+from __future__ import annotations
+
+import base64
+import html
+import inspect
+import warnings
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, Mapping, Optional, Sequence
+
+from . import _frames
+from ._command import PathLike, call
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+class JobWarning(UserWarning):
+    """A warning of a result. Read it before you publish a figure."""
+
+    @property
+    def code(self) -> str:
+        """Its number in docs/errors.md, such as ``FA-4108``."""
+        return str(self).partition(":")[0]
+
+
+class Summary:
+    """Prints as text, and shows as tables and figures in Jupyter."""
+
+    def __init__(self, text: str, page: str) -> None:
+        self._text = text
+        self._page = page
+
+    def as_text(self) -> str:
+        return self._text
+
+    def as_html(self) -> str:
+        return self._page
+
+    __repr__ = as_text
+    _repr_html_ = as_html
+
+
+class Result:
+    """A finished job. A hidden or undefined number is NaN, and None in ``json``. Coefficients have the names of R."""
+
+    def __init__(self, answer: Mapping[str, Any], job: Any, patients: Optional[pd.DataFrame] = None) -> None:
+        self._answer = answer
+        self._patients = patients
+        self.job = job
+        """The job as it was given. ``fa.propose`` takes it, or the result itself, as a planned job."""
+        self.folder = Path(answer["folder"])
+        """Holds ``report.html``, the tables, the figures and the hospitals' signatures."""
+        self.json: dict[str, Any] = answer["json"]
+        """The content of ``result.json``."""
+        self.tables: dict[str, pd.DataFrame] = {name: _frames.decode(one) for name, one in answer["tables"].items()}
+        """Each table and curve, by the name of its CSV file. ``terms`` also has the odds or hazard ratios."""
+        self.warnings = [f"{warning['code']}: {warning['text']}" for warning in self.json["warnings"]]
+        for warning in self.warnings:
+            warnings.warn(warning, JobWarning, stacklevel=_find_caller())
+
+    @property
+    def name(self) -> str:
+        return str(self.json["job"])
+
+    @property
+    def methods(self) -> str:
+        """A paragraph that says what was computed."""
+        return " ".join(self.json["methods"])
+
+    @property
+    def nobs(self) -> Optional[int]:
+        """The patients who were used, and not their rows. With noise, this count is noisy too."""
+        used: Optional[int] = self.json.get("patients", {}).get("used")
+        return used
+
+    @property
+    def converged(self) -> Optional[bool]:
+        return self.json.get("converged")
+
+    @property
+    def metrics(self) -> dict[str, Any]:
+        """The figures of a validation or a training, such as ``auroc``."""
+        return dict(self._require("metrics", self.json.get("metrics")))
+
+    @property
+    def aic(self) -> float:
+        return self._read_fit("aic")
+
+    @property
+    def deviance(self) -> float:
+        return self._read_fit("deviance")
+
+    @property
+    def llf(self) -> float:
+        """The log-likelihood."""
+        return self._read_fit("logLikelihood")
+
+    @property
+    def params(self) -> pd.Series:
+        """The coefficients, on the scale of the linear predictor."""
+        return self._list_terms()["estimate"].rename(None)
+
+    @property
+    def bse(self) -> pd.Series:
+        """The standard errors."""
+        return self._list_terms()["standardError"].rename(None)
+
+    @property
+    def tvalues(self) -> pd.Series:
+        return self.params / self.bse
+
+    @property
+    def pvalues(self) -> pd.Series:
+        return self._list_terms()["p"].rename(None)
+
+    def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:
+        """The 95 % intervals, in the columns 0 and 1. With noise, they include it."""
+        if abs(alpha - 0.05) > 1e-12:
+            raise ValueError("A result has only 95 % intervals, so alpha must be 0.05.")
+        return self._list_terms()[["low", "high"]].set_axis([0, 1], axis="columns")
+
+    def cov_params(self) -> pd.DataFrame:
+        """The covariance of the coefficients.
+
+        :raises ValueError: it would reveal a small group, or the job has none.
+        """
+        import pandas as pd
+
+        if "covariance" not in self.json:
+            raise ValueError(f"This result has no covariance. Its methods say: {self.methods}")
+        return pd.DataFrame(self.json["covariance"], index=self.params.index, columns=self.params.index, dtype=float)
+
+    def predict(self, frame: Optional[pd.DataFrame] = None, which: Literal["mean", "linear"] = "mean") -> pd.Series:
+        """Applies the model on this machine. A row with a missing value gets NaN from a regression.
+
+        :param frame: The new patients. Default: those of the simulation.
+        :param which: ``mean`` is the risk, the count or the number. For a Cox model, it is the hazard relative to a
+            patient whose terms are all 0. ``linear`` is the linear predictor of a regression.
+        :raises JobError: the result has no model, or the patients do not fit it.
+        """
+        frame = self._patients if frame is None else frame
+        if frame is None:
+            raise ValueError("The patients stay at their hospitals. Give a DataFrame with your own.")
+        request = {"folder": self.folder, "frame": _frames.encode(frame)}
+        columns = _frames.decode(call("notebook", "predict", request=request))
+        name = {"mean": "response", "linear": "link"}.get(which)
+        if name not in columns:
+            raise ValueError(f"This model cannot predict which={which!r}. Use 'mean', or 'linear' for a regression.")
+        return columns[name].set_axis(frame.index).rename(None)
+
+    def summary(self) -> Summary:
+        """The tables as a paper prints them, with the warnings. In Jupyter, it also has the figures and the methods."""
+        lines = [self._answer["text"], *(f"Warning {warning}" for warning in self.warnings)]
+        return Summary("\n\n".join(lines), self._repr_html_())
+
+    def verify(self, fingerprint: str) -> dict[str, Any]:
+        """Checks the hospitals' signatures of all files in the folder, and returns who has asked and signed.
+
+        :param fingerprint: The federation's, from its office.
+        :raises JobError: a file was changed, or a hospital does not confirm the result.
+        """
+        return dict(call("result", "verify", str(self.folder), "--fingerprint", fingerprint))
+
+    def __repr__(self) -> str:
+        return self.summary().as_text()
+
+    def _repr_html_(self) -> str:
+        if self.json["analysis"] == "train":  # only its report has its figures
+            return show_page(self.folder / "report.html")
+        lead = self._answer["text"].partition("\n\n")[0].splitlines()
+        parts = [f"<p>{'<br>'.join(map(html.escape, lead))}</p>"]
+        parts += [f"<p><strong>Warning</strong> {html.escape(warning)}</p>" for warning in self.warnings]
+        parts += [_show_table(table) for table in self._answer["printed"]]
+        parts += [_show_figure(figure) for figure in self._answer["figures"] if Path(figure["file"]).exists()]
+        parts.append(f"<details><summary>Methods</summary>{html.escape(self.methods)}</details>")
+        return "\n".join(parts)
+
+    def _to_job(self) -> Any:
+        if self.job is None:
+            raise ValueError("This result comes from a report. Give its job as a dict or a file.")
+        return self.job
+
+    def _list_terms(self) -> pd.DataFrame:
+        return self._require("coefficients", self.tables.get("terms")).set_index("name").rename_axis(None)
+
+    def _read_fit(self, name: str) -> float:
+        fit = self._require(name, self.tables.get("fit")).set_index("statistic")["value"]
+        return float(self._require(name, fit.get(name)))
+
+    def _require(self, what: str, value: Any) -> Any:
+        if value is None:
+            raise AttributeError(f"This result has no {what}. Its tables are: {', '.join(self.tables)}.")
+        return value
+
+
+class Report:
+    """The results of all planned jobs of a study."""
+
+    def __init__(self, answer: Mapping[str, Any]) -> None:
+        self.page = Path(answer["page"])
+        """One HTML page with all results."""
+        self.document = Path(answer["document"])
+        """A Word file with the tables and the methods."""
+        self.results: dict[str, Result] = {}
+        for name, result in answer["results"].items():
+            self.results[name] = Result(result, job=None)
+
+    def verify(self, fingerprint: str) -> dict[str, dict[str, Any]]:
+        """As ``Result.verify``, for each result. Nobody signs the page and the Word file, which repeat the results."""
+        return {name: result.verify(fingerprint) for name, result in self.results.items()}
+
+    def __repr__(self) -> str:
+        return f"<Report of {', '.join(self.results)} in {self.page}>"
+
+    def _repr_html_(self) -> str:
+        return show_page(self.page)
+
+
+def show_page(file: PathLike) -> str:
+    page = html.escape(Path(file).read_text(encoding="utf-8"))
+    return f'<div><iframe sandbox title="Report" style="width:100%;height:40em;border:0" srcdoc="{page}"></iframe></div>'
+
+
+def _show_table(table: Mapping[str, Any]) -> str:
+    rows = [_show_row("th", table["head"]), *(_show_row("td", row) for row in table["rows"])]
+    note = f"<p><small>{html.escape(table['note'])}</small></p>" if table["note"] else ""
+    return f"<p><strong>{html.escape(table['title'])}</strong></p><table>{''.join(rows)}</table>{note}"
+
+
+def _show_row(tag: str, cells: Sequence[str]) -> str:
+    style = "text-align:left;white-space:pre-wrap"  # spaces indent a row below its heading
+    return "<tr>" + "".join(f'<{tag} style="{style}">{html.escape(cell)}</{tag}>' for cell in cells) + "</tr>"
+
+
+def _show_figure(figure: Mapping[str, Any]) -> str:
+    picture = base64.b64encode(Path(figure["file"]).read_bytes()).decode()
+    caption = html.escape(figure["caption"])
+    return f'<p><img style="max-width:44em" alt="{caption}" src="data:image/svg+xml;base64,{picture}"><br>{caption}</p>'
+
+
+def _find_caller() -> int:
+    """Returns the stack level of the nearest code outside this package."""
+    level, frame = 0, inspect.currentframe()
+    while frame is not None and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    return level

@@ -1,0 +1,186 @@
+"""Runs jobs on a DataFrame, or in a study of a federation. docs/python-and-r.md is the guide."""
+
+from __future__ import annotations
+
+import copy
+import os
+from abc import ABC, abstractmethod
+from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence, Union
+
+from . import _frames
+from ._command import PathLike, call, locate
+from ._results import Report, Result
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Settings = Union[Mapping[str, Any], PathLike]
+"""The keys of a job, a study or a dictionary, or the path of its file."""
+
+
+class Analyses(ABC):
+    """The calls that a simulation and a study share. Each takes further keys of a job as arguments, with ``_`` for
+    ``-``. Each raises ``JobError`` if the job is refused or fails, and gives a ``JobWarning`` for each warning."""
+
+    def glm(self, formula: str, family: str = "gaussian", **keys: Any) -> Result:
+        """Fits a regression. The formula is that of R.
+
+        :param family: ``gaussian``, ``binomial``, ``poisson``, ``negative-binomial``, ``ordinal`` and others.
+        """
+        return self._ask({"analysis": "regression", "family": family, "formula": formula}, keys)
+
+    def coxph(self, formula: str, **keys: Any) -> Result:
+        """Fits a Cox model such as ``Surv(days, died) ~ arm``. It is always stratified by hospital."""
+        return self.glm(formula, "cox", **keys)
+
+    def survfit(self, formula: str, times: Optional[Sequence[float]] = None, **keys: Any) -> Result:
+        """Gives Kaplan-Meier curves at these times, and the log-rank test. Without times, it gives only the test."""
+        return self._ask({"analysis": "survival", "formula": formula, "times": times}, keys)
+
+    def table_one(self, inputs: Optional[Sequence[str]] = None, by: Optional[str] = None, **keys: Any) -> Result:
+        """Describes these columns, also for each value of ``by``. Default: all columns."""
+        return self._ask({"analysis": "describe", "inputs": inputs, "by": by}, keys)
+
+    def validate(self, model: Union[Result, Mapping[str, Any], None] = None, **keys: Any) -> Result:
+        """Tests the model of a result. Or give ``target`` and ``prediction`` to test a score."""
+        source = {"from": model.folder} if isinstance(model, Result) else model
+        return self._ask({"analysis": "validate", "model": source}, keys)
+
+    def run(self, job: Settings) -> Result:
+        """Runs any job. Its name follows from its content, so the same call costs nothing a second time."""
+        return self._run(_keep(job))
+
+    @abstractmethod
+    def _run(self, job: Any) -> Result: ...
+
+    def _ask(self, fixed: Mapping[str, Any], keys: Mapping[str, Any]) -> Result:
+        if "analysis" in keys:
+            raise TypeError("This call has its own analysis. Use run() for another.")
+        return self.run({**fixed, **keys})
+
+
+class Simulation(Analyses):
+    """Simulated hospitals that hold the rows of a DataFrame. ``fa.simulation`` creates it."""
+
+    def __init__(self, frame: pd.DataFrame, hospital: str, patient: Optional[str], shared: Mapping[str, Any]) -> None:
+        _frames.assign_roles(frame, hospital, patient)
+        self._frame = frame
+        self._hospital = hospital
+        self._patient = patient
+        self._shared = shared
+
+    def _run(self, job: Any) -> Result:
+        frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
+        request = {"job": job, "frame": _frames.encode(frame), **self._shared}
+        return Result(call("notebook", "run", request=request), job, frame)
+
+    def __repr__(self) -> str:
+        return f"<Simulation of {len(self._frame)} rows at {self._frame[self._hospital].nunique()} hospitals>"
+
+
+class Study(Analyses):
+    """A study in a federation. A job waits for the data officers, and says for whom. Ctrl+C leaves it running, and
+    the same call picks it up. ``fa.study`` and ``fa.propose`` create it."""
+
+    def __init__(self, name: str, identity: Optional[PathLike], out: PathLike) -> None:
+        self.name = name
+        self._identity = None if identity is None else locate(identity)
+        self._folder = locate(out)
+
+    def approvals(self) -> pd.DataFrame:
+        """Each hospital's answer to the newest version, its reason, and the exploring jobs that it still allows."""
+        import pandas as pd
+
+        hospitals = call("study", "show", self.name, identity=self._identity)["hospitals"]
+        rows = [{**hospital, "jobs_left": (hospital.get("use") or {}).get("jobsLeft")} for hospital in hospitals]
+        return pd.DataFrame(rows, columns=["hospital", "answer", "reason", "away", "jobs_left"]).set_index("hospital")
+
+    def report(self) -> Report:
+        """Runs all planned jobs, and writes one page and one Word file with their results."""
+        return Report(self._call("report"))
+
+    def _run(self, job: Any) -> Result:
+        return Result(self._call("run", job=job), job)
+
+    def _call(self, command: str, **keys: Any) -> Any:
+        request = {"study": self.name, "folder": self._folder, **keys}
+        return call("notebook", command, request=request, identity=self._identity)
+
+    def __repr__(self) -> str:
+        return f"<Study {self.name}>"
+
+
+def simulation(
+    frame: pd.DataFrame,
+    hospital: str = "hospital",
+    patient: Optional[str] = None,
+    *,
+    dictionary: Optional[Settings] = None,
+    variables: Optional[Mapping[str, Any]] = None,
+    populations: Optional[Mapping[str, Any]] = None,
+    out: PathLike = "out",
+) -> Simulation:
+    """Deals a DataFrame out to simulated hospitals, which apply the disclosure rules of real ones.
+
+    :param frame: A categorical column keeps its order. Its first value is the reference.
+    :param hospital: The column that names each row's hospital.
+    :param patient: The column that says which rows are one person. Default: ``patient``, or else each row is one.
+    :param dictionary: Declares the columns. Default: a draft from the frame.
+    :param variables: As in a study: ``{"old": {"is": "age >= 80", "label": "80 years or older"}}``.
+    :param populations: As in a study: ``{"women": {"where": "sex == 'F'"}}``.
+    :param out: Each result gets a folder below this one.
+    """
+    shared = {"dictionary": _keep(dictionary), "variables": variables, "populations": populations}
+    return Simulation(frame, hospital, patient, {**shared, "folder": locate(out)})
+
+
+def study(name: str, identity: Optional[PathLike] = None, *, out: PathLike = "out") -> Study:
+    """Names a study that you have proposed, or in which you are a researcher.
+
+    :param identity: Your folder from ``fedactors join``. Default: the variable ``FEDACTORS_IDENTITY``.
+    :param out: Each result gets a folder below this one.
+    """
+    return Study(name, identity, out)
+
+
+def propose(plan: Settings, identity: Optional[PathLike] = None, *, out: PathLike = "out") -> Study:
+    """Signs a study, and sends it to the data officers. The same plan again changes nothing.
+
+    :param plan: The keys of hocon/study.conf. ``people`` defaults to you. ``jobs`` is a list of jobs, or a dict that
+        names them. The result of a simulation stands for its job.
+    """
+    return _send_plan(plan, None, identity, out)
+
+
+def amend(plan: Settings, reason: str, identity: Optional[PathLike] = None, *, out: PathLike = "out") -> Study:
+    """Signs the whole changed plan as the next version of its study. The officers see the reason and the difference."""
+    return _send_plan(plan, reason, identity, out)
+
+
+def datasets(identity: Optional[PathLike] = None) -> pd.DataFrame:
+    """Lists the hospitals' datasets. A dataset with different dictionaries has a row for each."""
+    import pandas as pd
+
+    listed = call("datasets", "list", identity=identity)["datasets"]
+    return pd.DataFrame(listed, columns=["name", "columns", "hospitals"]).set_index("name")
+
+
+def dictionary(dataset: str, identity: Optional[PathLike] = None) -> dict[str, dict[str, Any]]:
+    """Returns the declaration of each column of a dataset, for ``mock`` and ``simulation``."""
+    return dict(call("notebook", "dictionary", request={"dataset": dataset}, identity=identity))
+
+
+def mock(dictionary: Settings, patients: int = 1000, hospitals: int = 5) -> pd.DataFrame:
+    """Makes up patients who follow a dictionary. Their columns have nothing to do with each other."""
+    size = ["--patients", str(patients), "--hospitals", str(hospitals)]
+    return _frames.decode(call("notebook", "mock", *size, request={"dictionary": _keep(dictionary)}))
+
+
+def _send_plan(plan: Settings, reason: Optional[str], identity: Optional[PathLike], out: PathLike) -> Study:
+    request = {"study": plan if isinstance(plan, Mapping) else locate(plan), "reason": reason}
+    return Study(call("notebook", "propose", request=request, identity=identity)["study"], identity, out)
+
+
+def _keep(settings: Any) -> Any:
+    """Returns settings that a later change of the original, or of the current folder, does not reach."""
+    return locate(settings) if isinstance(settings, (str, os.PathLike)) else copy.deepcopy(settings)

@@ -1,0 +1,110 @@
+"""Runs the built command line. Build the solution first: dotnet build -c Release"""
+
+from __future__ import annotations
+
+import math
+import os
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import numpy as np
+import pandas as pd
+
+sys.path.insert(0, str(Path(__file__).parents[1]))
+
+import fedactors as fa
+
+ROOT = Path(__file__).parents[2]
+PROGRAM = ROOT / "src/FedActors.Cli/bin/Release/net10.0/fedactors"
+
+
+class SimulationTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(os.environ, FEDACTORS_PROGRAM=str(PROGRAM), TMPDIR=str(self.folder)))
+        # 10 of 40 untreated patients are sick, and 30 of 40 treated ones. So the odds ratio is 9.
+        rows = np.arange(80)
+        self.frame = pd.DataFrame({
+            "centre": rows % 3,
+            "arm": pd.Categorical(np.where(rows < 40, "usual", "new"), ["usual", "new"]),
+            "sick": pd.array((rows >= 30) & (rows < 70), dtype="boolean"),
+            "name": [f"Secret, \"{row}\"\n" for row in rows],
+        }).set_axis(rows + 100)
+        self.frame.attrs["labels"] = {"arm": "<Treatment>"}
+        self.study = fa.simulation(self.frame, hospital="centre", out=self.folder)
+
+    def test_a_regression_has_the_attributes_of_statsmodels(self) -> None:
+        fit = self.study.glm("sick ~ arm", family="binomial", minimum_count=np.int64(5))
+
+        error = math.sqrt(2 / 10 + 2 / 30)
+        self.assertAlmostEqual(fit.params["armnew"], math.log(9))
+        self.assertAlmostEqual(fit.cov_params().loc["armnew", "armnew"], error**2)
+        self.assertAlmostEqual(fit.conf_int().loc["armnew", 1], math.log(9) + 1.959964 * fit.bse["armnew"], places=5)
+        self.assertAlmostEqual(fit.tables["terms"]["ratio"][1], 9, places=6)
+        self.assertAlmostEqual(fit.aic, 4 - 40 * math.log(0.25) - 120 * math.log(0.75))
+        self.assertEqual(fit.nobs, 80)
+        self.assertIn("<Treatment>: new vs usual", str(fit.summary()))
+        self.assertRegex(fit._repr_html_(), "(?s)&lt;Treatment&gt;.*image/svg")
+        predicted = fit.predict(pd.DataFrame({"arm": ["new", None, "usual"]}, index=list("abc")))
+        pd.testing.assert_series_equal(predicted, pd.Series([0.75, np.nan, 0.25], index=list("abc")))
+        self.assertRaises(ValueError, fit.conf_int, alpha=0.1)
+
+    def test_only_the_same_job_on_the_same_patients_shares_a_folder_and_no_file_holds_a_patient(self) -> None:
+        job = {"name": "counts", "analysis": "describe", "inputs": ["sick"]}
+        first = self.study.run(job)
+        written = (first.folder / "result.json").stat().st_mtime_ns
+
+        again = self.study.run(job)
+        self.frame.loc[100, "sick"] = True
+        changed = self.study.run(job)
+
+        self.assertEqual(again.folder, first.folder)
+        self.assertNotEqual(changed.folder, first.folder)
+        self.assertEqual((first.folder / "result.json").stat().st_mtime_ns, written)
+        files = [file for file in self.folder.rglob("*") if file.is_file()]
+        self.assertEqual([file for file in files if b"Secret" in file.read_bytes()], [])
+
+    def test_a_trained_model_predicts(self) -> None:
+        job = {"model": {"kind": "logistic-regression"}, "target": "sick", "inputs": ["arm"]}
+
+        predicted = self.study.run({**job, "evaluation": {"held-out": 0}}).predict()
+
+        self.assertLess(predicted[100], 0.5)
+        self.assertGreater(predicted[179], 0.5)
+
+    def test_a_warning_of_the_result_is_a_warning_at_the_callers_line(self) -> None:
+        with self.assertWarnsRegex(fa.JobWarning, "FA-4061") as caught:
+            self.study.glm("sick ~ arm + I(arm == 'new')", family="binomial")
+
+        self.assertEqual(caught.filename, __file__)
+
+    def test_a_refusal_is_an_exception_with_its_faults(self) -> None:
+        with self.assertRaisesRegex(fa.JobError, "Did you mean 'arm'") as refusal:
+            self.study.glm("sick ~ army")
+
+        self.assertEqual((refusal.exception.exit_code, refusal.exception.code), (4, "FA-1070"))
+
+    def test_a_job_cannot_give_a_variable_of_the_simulation_another_meaning(self) -> None:
+        study = fa.simulation(self.frame, "centre", variables={"new": {"is": "arm == 'new'"}}, out=self.folder)
+
+        with self.assertRaisesRegex(fa.JobError, "FA-1009"):
+            study.glm("sick ~ new", variables={"new": {"is": "arm == 'usual'"}})
+
+    def test_a_column_with_a_special_meaning_is_never_replaced(self) -> None:
+        with self.assertRaisesRegex(ValueError, "special meaning"):
+            fa.simulation(self.frame.assign(hospital=1), hospital="centre")
+
+    def test_mock_patients_have_the_declared_order_and_no_code_for_a_missing_value(self) -> None:
+        dictionary = {
+            "sex": {"type": "category", "values": ["M", "F"]},
+            "crp": {"type": "number", "minimum": 0, "maximum": 9, "missing": [999]},
+        }
+
+        patients = fa.mock(dictionary, patients=200)
+
+        self.assertEqual(list(patients["sex"].cat.categories), ["M", "F"])
+        self.assertLessEqual(patients["crp"].max(), 9)
+        self.assertTrue(patients["crp"].isna().any())

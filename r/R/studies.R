@@ -1,0 +1,85 @@
+# Where jobs run: on a data frame, or in a study of a federation.
+
+fa_simulation <- function(data, hospital = "hospital", patient = NULL, dictionary = NULL, variables = NULL,
+                          populations = NULL, out = "out") {
+  shared <- list(dictionary = keep(dictionary), variables = variables, populations = populations, folder = locate(out))
+  data <- assign_roles(data, hospital, patient)
+  structure(list(data = data, hospital = hospital, shared = shared), class = "fa_simulation")
+}
+
+fa_study <- function(name, identity = NULL, out = "out") {
+  identity <- if (!is.null(identity)) locate(identity)
+  structure(list(name = name, identity = identity, folder = locate(out)), class = "fa_study")
+}
+
+fa_propose <- function(plan, identity = NULL, out = "out") send_plan(plan, NULL, identity, out)
+
+fa_amend <- function(plan, reason, identity = NULL, out = "out") send_plan(plan, reason, identity, out)
+
+fa_approvals <- function(study) {
+  require_study(study)
+  hospitals <- call_program(c("study", "show", study$name), identity = study$identity)$hospitals
+  do.call(rbind, lapply(hospitals, function(one) {
+    data.frame(hospital = one$hospital, answer = one$answer, reason = one$reason %||% NA_character_, away = one$away,
+               jobs_left = one$use$jobsLeft %||% NA_integer_)
+  }))
+}
+
+fa_report <- function(study) {
+  require_study(study)
+  answer <- ask_study(study, "report")
+  results <- lapply(answer$results, make_result, job = NULL)
+  structure(list(page = answer$page, document = answer$document, results = results), class = "fa_report")
+}
+
+fa_verify <- function(x, fingerprint) {
+  if (inherits(x, "fa_report")) return(invisible(lapply(x$results, fa_verify, fingerprint)))
+  verified <- call_program(c("result", "verify", x$folder, "--fingerprint", fingerprint))
+  message(x$name, " is signed by ", paste(verified$computed, collapse = ", "), ".")
+  invisible(verified)
+}
+
+fa_datasets <- function(identity = NULL) {
+  datasets <- call_program(c("datasets", "list"), identity = identity)$datasets
+  read_lists <- function(key) lapply(datasets, function(one) unlist(one[[key]]))
+  list2DF(list(name = vapply(datasets, `[[`, "", "name"), columns = read_lists("columns"),
+               hospitals = read_lists("hospitals")))
+}
+
+fa_dictionary <- function(dataset, identity = NULL) {
+  call_program(c("notebook", "dictionary"), list(dataset = dataset), identity)
+}
+
+fa_mock <- function(dictionary, patients = 1000, hospitals = 5) {
+  size <- c("--patients", format(patients, scientific = FALSE), "--hospitals", hospitals)
+  decode_frame(call_program(c("notebook", "mock", size), list(dictionary = keep(dictionary))))
+}
+
+print.fa_simulation <- function(x, ...) {
+  hospitals <- unique(stats::na.omit(x$data[[x$hospital]]))
+  cat("A simulation of", nrow(x$data), "rows at", length(hospitals), "hospitals\n")
+  invisible(x)
+}
+
+print.fa_study <- function(x, ...) {
+  cat("The study", x$name, "\n")
+  invisible(x)
+}
+
+print.fa_report <- function(x, ...) {
+  cat("The report of ", paste(names(x$results), collapse = ", "), " is ", x$page, "\n", sep = "")
+  invisible(x)
+}
+
+send_plan <- function(plan, reason, identity, out) {
+  proposed <- call_program(c("notebook", "propose"), list(study = keep(plan), reason = reason), identity)
+  fa_study(proposed$study, identity, out)
+}
+
+ask_study <- function(study, command, ...) {
+  call_program(c("notebook", command), list(study = study$name, folder = study$folder, ...), study$identity)
+}
+
+require_study <- function(study) {
+  if (!inherits(study, "fa_study")) refuse("study must come from fa_study() or fa_propose().")
+}

@@ -1,0 +1,33 @@
+\name{fa_simulation}
+\alias{fa_simulation}
+\alias{fa_study}
+\title{Say Where Jobs Run}
+\description{
+\code{fa_simulation} deals a data frame out to simulated hospitals, which apply the disclosure rules of real ones.
+\code{fa_study} names a study in a federation. Both need the program \command{fedactors} on the PATH, or in the
+environment variable \env{FEDACTORS_PROGRAM}.
+}
+\usage{
+fa_simulation(data, hospital = "hospital", patient = NULL, dictionary = NULL,
+              variables = NULL, populations = NULL, out = "out")
+fa_study(name, identity = NULL, out = "out")
+}
+\arguments{
+  \item{data}{A data frame. A factor keeps the order of its levels, and the first is the reference. The attributes
+    \code{label} and \code{units} of a column appear in tables and figures. An empty text is a missing value.}
+  \item{hospital}{The column that names each row's hospital. A formula calls it \code{hospital}.}
+  \item{patient}{The column that says which rows are one person. Default: \code{patient}, or else each row is one.}
+  \item{dictionary}{Declares the columns: a file, or a list as from \code{\link{fa_dictionary}}. Default: a draft from
+    the data.}
+  \item{variables}{As in a study: \code{list(old = list(is = "age >= 80"))}.}
+  \item{populations}{As in a study: \code{list(women = list(where = "sex == 'F'"))}.}
+  \item{out}{Each result gets a folder below this one.}
+  \item{name}{The study's name.}
+  \item{identity}{Your folder from \command{fedactors join}. Default: the variable \env{FEDACTORS_IDENTITY}.}
+}
+\details{The package pipes the patients to the program, and writes no copy of them.}
+\value{An object for the argument \code{study} of \code{\link{fa_glm}} and the other analyses.}
+\examples{
+study <- fa_simulation(transform(infert, centre = stratum \%\% 3), hospital = "centre")
+\dontrun{fa_glm(case ~ spontaneous + induced, family = binomial, study = study)}
+}

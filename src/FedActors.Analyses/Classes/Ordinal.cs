@@ -1,0 +1,122 @@
+//  The proportional-odds model
+//      logit P(y <= k) = threshold k - x b, with the signs and the names of R's polr. The loss is convex.
+//  Source:   McCullagh, J. R. Stat. Soc. B 1980;42:109; Pratt, JASA 1981;76:103 (convexity).
+
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Analyses.Fits;
+using FedActors.Analyses.FormulaFits;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Numerics;
+
+namespace FedActors.Analyses.Classes;
+
+/// <summary><c>family = ordinal</c>.</summary>
+internal sealed class Ordinal : ClassForm
+{
+    /// <inheritdoc cref="ClassForm(Formula)"/>
+    public Ordinal(Formula formula)
+        : base(formula)
+    {
+        if (!formula.HasIntercept)
+            throw formula.Refuse("The thresholds take the place of the intercept.", "Remove the -1 or the 0.");
+    }
+
+    public override string Name => "a proportional-odds logistic regression";
+
+    public override string Ratio => "odds ratio";
+
+    public override ILikelihood CreateLikelihood(Design design) =>
+        new Likelihood(design.Columns.Length, ListClasses(design));
+
+    public override IEnumerable<Coefficient> ListCoefficients(Design design, List<Coefficient> columns, Labels labels)
+    {
+        var classes = ListClasses(design);
+        var thresholds = classes.Zip(classes.Skip(1), (below, above) => new Coefficient(
+            $"{Outcome.Levels[below]}|{Outcome.Levels[above]}",
+            $"Threshold: {labels.NameLevel(Outcome, below)} | {labels.NameLevel(Outcome, above)}", Term: null));
+        return columns.Concat(thresholds);
+    }
+
+    public override IEnumerable<string> Describe(Design design) =>
+    [
+        $"The order of the outcome is "
+            + $"{string.Join(" < ", ListClasses(design).Select(level => Outcome.Levels[level]))}. An odds ratio above "
+            + "1 means a later value. The model assumes the same odds ratio at each threshold, and nothing has tested "
+            + "that.",
+    ];
+
+    /// <summary>The slopes come first, and then the thresholds.</summary>
+    private sealed class Likelihood(int columns, ImmutableArray<int> classes) : RowLikelihood
+    {
+        private static readonly Family.Binomial Logistic = new();
+
+        public override int Parameters => columns + Thresholds;
+
+        private int Thresholds => classes.Length - 1;
+
+        // All classes are equally likely.
+        public override double[] Begin(double[] start) =>
+            [.. start, .. Enumerable.Range(1, Thresholds).Select(
+                k => PortableMath.Log((double)k / (classes.Length - k)))];
+
+        public override Contrast[] ListTerms(Contrast[] slopes, ColumnMoments moments)
+        {
+            var shifts = moments.Centres.Select((centre, k) => new Contrast.Part(k, centre / moments.Scales[k]));
+            var thresholds = Enumerable.Range(columns, Thresholds)
+                .Select(own => new Contrast("", [new(own, 1), .. shifts]) { IsIntercept = true });
+            return [.. slopes, .. thresholds];
+        }
+
+        // Thresholds in the wrong order give no finite loss, so the search halves its step.
+        protected override double AddRow(
+            PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
+        {
+            var rank = classes.IndexOf((int)rows.Labels[row]);
+            var weight = rows.GetWeight(row);
+            var score = rows.Score(row, point.AsSpan(0, columns));
+            var upper = rank < Thresholds ? point[columns + rank] - score : double.PositiveInfinity;
+            var lower = rank > 0 ? point[columns + rank - 1] - score : double.NegativeInfinity;
+
+            // The chance is F(upper) (1 - F(lower)) (1 - exp(lower - upper)). Each factor keeps its digits.
+            var loss = 0.0;
+            if (rank < Thresholds)
+                loss += AddPart(Logistic.Evaluate(outcome: 1, upper), Subtract(rank, rows.Row(row)));
+            if (rank > 0)
+                loss += AddPart(Logistic.Evaluate(outcome: 0, lower), Subtract(rank - 1, rows.Row(row)));
+            if (rank > 0 && rank < Thresholds)
+            {
+                var widening = new double[Parameters];
+                widening[columns + rank] = 1;
+                widening[columns + rank - 1] = -1;
+                loss += AddPart(EvaluateWidth(point[columns + rank] - point[columns + rank - 1]), widening);
+            }
+            return loss;
+
+            double AddPart(RowLoss part, double[] slopes)
+            {
+                TensorPrimitives.MultiplyAdd(slopes, weight * part.Residual, gradient, gradient);
+                OuterProducts.Add(slopes, weight * part.Curvature, hessian);
+                return weight * part.Loss;
+            }
+        }
+
+        private static RowLoss EvaluateWidth(double width)
+        {
+            var odds = 1 / (Math.Exp(width) - 1);
+            return new RowLoss(StableMath.Log1p(width > 0 ? odds : double.NaN), -odds, odds * (1 + odds));
+        }
+
+        // The derivatives of a threshold minus the linear predictor.
+        private double[] Subtract(int threshold, ReadOnlySpan<double> inputs)
+        {
+            var slopes = new double[Parameters];
+            TensorPrimitives.Negate(inputs, slopes);
+            slopes[columns + threshold] = 1;
+            return slopes;
+        }
+    }
+}

@@ -1,0 +1,91 @@
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Evaluation;
+
+/// <summary>The first sum of a training with noise counts its patients. The recipe takes the length of its steps from
+/// the count, and the test decides whether it is worth its cost.</summary>
+public sealed class CountWithNoise(TrainingJob job) : IAnalysis
+{
+    // A count is believed if it is this many times as large as its noise.
+    private const double Clear = 4;
+
+    // The counts: training patients without gaps, held-out ones by outcome, and training patients with gaps.
+    private const int GapsAt = 3;
+
+    public Disclosure Limits => field ??= DescribeLimits();
+
+    private int Parts => job.Budget!.CountParts;
+
+    public Step? NextStep(State state) => state.Sums < Limits.MostRounds
+        ? new NoisyQuestion(job, state, Length: 4, Split).ToStep("count", Parts)
+        : null;
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var totals = sum.Totals;
+        var noiseOfPart = sum.Noise * Math.Sqrt(Parts);
+        // Most tables have no gaps. That count would only add its noise.
+        var withGaps = totals[GapsAt] > Clear * sum.Noise ? totals[GapsAt] : 0;
+        var counts = new NoisyCounts(
+            totals[0] + withGaps, [.. totals[1..GapsAt]], sum.Noise, noiseOfPart, sum.Decoded.TotalWeight);
+        return state.With(counts with { WithGaps = withGaps });
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        if (state.Find<NoisyCounts>() is not { } counts)
+            return result;
+        var least = Math.Max(job.Job.MinimumCount, Clear * counts.Noise);
+        var patients = new PatientCounts(double.NaN, Show(counts.Training), Show(counts.HeldOut.Sum()), null, []);
+        return result with { Patients = patients with { Noise = Math.Ceiling(counts.Noise) } };
+
+        double Show(double count) => count < least ? double.NaN : Math.Round(count);
+    }
+
+    private Disclosure DescribeLimits() => Parts == 0
+        ? new Disclosure(MostRounds: 0)
+        : new Disclosure(MostRounds: 1)
+        {
+            Sums = ["counts of patients, with noise"],
+            Noise = [job.Budget!.PlanNoise(Parts)],
+        };
+
+    // Each patient adds 1 to one count. A held-out patient counts with the outcome of her first row.
+    private ValueTask<IClipsPatients> Split(JobPatients patients, CancellationToken stop)
+    {
+        var preparation = job.Model.Preparation;
+        var training = ClippedGradients.Find(patients.Trainer)!.Patients;
+        var canTest = job.MayTestWithNoise && patients.Trainer is not IPatientGradients { CanPredict: false };
+        var heldOut = canTest ? patients.Test.Usable(preparation, onlyLearnable: true).FirstRows : [];
+        var outcomes = job.Model.Outcome == OutcomeKind.Binary
+            ? patients.Test.Table.Find(preparation.Target.Column)
+            : null;
+        var hasGap = BindGaps(patients);
+        return new(new PatientVectors(training + heldOut.Length, (patient, counts) => counts[FindCell(patient)] = 1));
+
+        int FindCell(int patient)
+        {
+            if (patient < training)
+                return hasGap(patient) ? GapsAt : 0;
+            return outcomes?.Number(heldOut[patient - training]) == 1 ? 2 : 1;
+        }
+    }
+
+    // Reads the first row of a training patient. Only the recipe fills gaps, and a program treats them itself.
+    private Func<int, bool> BindGaps(JobPatients patients)
+    {
+        if (!job.FollowsRecipe || job.Model.IsProgram)
+            return _ => false;
+        var preparation = job.Model.Preparation;
+        var rows = patients.Train.Usable(preparation, onlyLearnable: true).FirstRows;
+        var filled = preparation.Inputs.Where(input => input.IsFilled)
+            .Select(input => (Input: input, Column: patients.Train.Table.Find(input.Column)!)).ToList();
+        return patient => filled.Exists(one => PreparedTable.IsMissing(one.Input, one.Column, rows[patient]));
+    }
+}

@@ -1,0 +1,97 @@
+using System.Numerics.Tensors;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Evaluation;
+
+/// <summary>The finding that says where a numeric target lies, in the units of the model.</summary>
+/// <param name="Spread">The mean distance from the centre, above 0.</param>
+[Finding("target-scale")]
+internal sealed record TargetScale(double Centre, double Spread);
+
+/// <summary>One sum with noise over the held-out patients, and its metrics. Each kind of outcome has its own. A test
+/// depends only on the job and on earlier noisy sums.</summary>
+internal abstract class NoisyTest
+{
+    /// <summary>The numbers in the sum.</summary>
+    public abstract int Length { get; }
+
+    /// <summary>The patients that limit the test's precision, as the first sum has counted them.</summary>
+    public abstract double Patients { get; }
+
+    /// <summary>The test needs this many times its noise of such <see cref="Patients"/>. With fewer, it would often
+    /// fail to tell a useful model from chance.</summary>
+    public abstract double PatientsPerNoise { get; }
+
+    /// <summary>Completes "The test needs about 100".</summary>
+    public virtual string NameOfPatients => "held-out patients";
+
+    /// <summary>The test of a job that <see cref="TrainingJob.MayTestWithNoise"/>, after its count.</summary>
+    public static NoisyTest Choose(TrainingJob job, State state)
+    {
+        var counts = state.Find<NoisyCounts>()!;
+        var noise = counts.MeasureNoise(job.Budget!.TestParts);
+        return job.Model.Outcome switch
+        {
+            OutcomeKind.Binary => new NoisyRiskTest(counts.HeldOut, job.Evaluation.Threshold, noise),
+            OutcomeKind.Class => new NoisyClassTest(counts.HeldOut[0], job.Model.Classes.Length),
+            _ => ChooseForNumbers(job, counts.HeldOut[0], state.Find<TargetScale>()),
+        };
+    }
+
+    /// <summary>What each row contributes. A row whose answer is not finite adds nothing.</summary>
+    /// <param name="rows">Null if the hospital has no predictions.</param>
+    public static RowVectors Split(Predictions? rows, RowWriter add)
+    {
+        if (rows is null)
+            return RowVectors.None;
+        int[] patients = [.. Enumerable.Range(1, rows.Truth.Rows).Select(rows.PatientsOf)];
+        return new RowVectors(patients, (row, vector) =>
+        {
+            if (TensorPrimitives.IsFiniteAll(rows.Answers.Span.Slice(row * rows.Outputs, rows.Outputs)))
+                add(row, vector);
+        });
+    }
+
+    /// <summary>What each row contributes to this test.</summary>
+    /// <inheritdoc cref="Split(Predictions?, RowWriter)" path="/param"/>
+    public RowVectors Split(Predictions? rows) => Split(rows, (row, vector) => Add(rows!, row, vector));
+
+    /// <summary>Adds the metrics, and warns of a useless model.</summary>
+    /// <param name="noise">The standard deviation of each total.</param>
+    public abstract JobResult Publish(double[] totals, double noise, JobResult result);
+
+    /// <summary>Adds what one row contributes. The node clips the mean of a patient's rows.</summary>
+    protected abstract void Add(Predictions rows, int row, Span<double> vector);
+
+    protected static double ToShare(double value) => Math.Clamp(value, 0, 1);
+
+    protected static Interval ToShares(Interval interval) => new(ToShare(interval.Low), ToShare(interval.High));
+
+    protected static JobResult WarnOfChance(JobResult result, string evidence) => WarnOfUselessModel(result,
+        $"As far as the test with noise can tell, the model may be no better than chance: {evidence}.");
+
+    /// <param name="others">The test patients who get another answer than the usual one.</param>
+    /// <param name="noise">The standard deviation of that count.</param>
+    protected static JobResult WarnOfOneClass(JobResult result, double others, double noise) => others > 2 * noise
+        ? result
+        : WarnOfUselessModel(result, "The model predicts only one class, as far as the test with noise can tell.");
+
+    // Without a measured scale, the declared range serves.
+    private static NoisyNumberTest ChooseForNumbers(TrainingJob job, double patients, TargetScale? scale)
+    {
+        var (low, high) = job.FindTargetRange() ?? (-1, 1);
+        var cap = NoisyNumberTest.Spreads * scale?.Spread ?? high - low;
+        return new NoisyNumberTest(patients, scale?.Centre ?? (low + high) / 2, cap, job.Model.Unit);
+    }
+
+    private static JobResult WarnOfUselessModel(JobResult result, string what) => result.Warn(
+        EvaluationFaults.ModelUseless,
+        $"{what} Do not use this model without a better test. Include more patients, choose fewer inputs, or raise "
+            + "privacy.epsilon.");
+}

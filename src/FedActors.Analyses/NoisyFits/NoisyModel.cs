@@ -1,0 +1,60 @@
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.NoisySums;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Noise;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.NoisyFits;
+
+/// <summary>A regression with noise: ten sums locate its columns, approach its estimate, and measure it. Its parameters
+/// are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
+/// <param name="Columns">The range of each column; null for an indicator.</param>
+/// <param name="Tabulate">Runs at a hospital. The table's features are the columns.</param>
+internal sealed record NoisyModel(
+    NoisyCohort Cohort, IBoundedFamily Family, ValueRange?[] Columns, Func<Records, PatientTable> Tabulate)
+{
+    /// <summary>More parameters would need millions of patients.</summary>
+    public const int MostParameters = 60;
+
+    /// <summary>The parts of all ten sums.</summary>
+    public const int Parts = LocateColumns.Parts + RoughSteps.Parts + FineSteps.Parts;
+
+    // The review's rule of thumb. It predicted 44 of its 45 simulations.
+    private const double PatientsPerNoise = 15;
+    private const double EventsPerNoise = 6;
+
+    /// <summary>The range of the offset; null if there is none.</summary>
+    public ValueRange? Offset { get; init; }
+
+    public int Size => Family.Intercepts + Columns.Length;
+
+    /// <summary>The parameters of the indicators.</summary>
+    public IEnumerable<int> Indicators =>
+        Enumerable.Range(Family.Intercepts, Columns.Length).Where(k => Columns[k - Family.Intercepts] is null);
+
+    /// <summary>The parameters of the other columns.</summary>
+    public IEnumerable<int> Numbers => Enumerable.Range(Family.Intercepts, Columns.Length).Except(Indicators);
+
+    public static NoiseBudget PlanBudget(JobContext job) =>
+        new(job.Privacy) { Parts = Parts, DearestSum = FineSteps.PartsOfStep };
+
+    /// <summary>What a fit needs to show its coefficients.</summary>
+    /// <param name="hasEvents">Whether the outcome is an event.</param>
+    public static NeedRule PlanNeed(IBoundedFamily family, int size, bool hasEvents) => (noise, patients) =>
+    {
+        // Many patients widen the limits, and so the noise.
+        var fewest = PatientsPerNoise * noise * size * Math.Sqrt(size) * (family is BoundedHazards ? 2 : 1);
+        var needed = fewest * Math.Max(1, fewest / FineSteps.ManyPatients);
+        var widening = Math.Sqrt(Math.Max(1, Math.Max(patients, needed) / FineSteps.ManyPatients));
+        var events = hasEvents ? EventsPerNoise * noise * Math.Sqrt(widening) * size : 0;
+        return new PatientNeed($"to show its {size} coefficients", needed, events);
+    };
+
+    public Sequence ListSums() => new(new LocateColumns(this), new RoughSteps(this), new FineSteps(this));
+
+    /// <summary>A sum over the rows of the model.</summary>
+    public SumStep Ask(string name, int length, int parts, Func<PatientTable, RowWriter> bind) =>
+        Cohort.Ask(name, length, parts, Cohort.Read(records => bind(Tabulate(records))));
+}

@@ -1,0 +1,28 @@
+using FedActors.Analyses.Faults;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Analyses.NoisySums;
+
+/// <summary>The faults and warnings of the analyses with noise.</summary>
+public static class NoiseFaults
+{
+    /// <summary>A warning in a result with noise. The noise makes a figure unreliable, so the result hides it. The rule
+    /// reads only noisy sums.</summary>
+    /// <remedy>Include more patients, ask for fewer terms or groups, or raise <c>privacy.epsilon</c>. Each new job
+    /// costs budget, so try it with <c>fedactors privacy plan</c> and <c>fedactors simulate</c> first.</remedy>
+    public static readonly FaultNumber HiddenByNoise = new(4128, ExitCode.Done);
+
+    /// <summary>A warning in a regression with noise. Weights bound each patient's part, and many of them were below 1.
+    /// That does no harm if the model is right. Otherwise the weighted fit differs from an exact one, and the intervals
+    /// do not include that difference.</summary>
+    /// <remedy>Check the form of the model on public or older data. Join rare values, and use <c>ns()</c> for a number
+    /// whose effect is not linear.</remedy>
+    public static readonly FaultNumber WeightsMatter = new(4129, ExitCode.Done);
+
+    /// <summary>Refuses a part of a job that no proof for noise covers.</summary>
+    /// <param name="key">Below <c>job</c>.</param>
+    /// <param name="alternative">What the user can do with noise instead, in a sentence.</param>
+    internal static FaultException RefuseUnproven(string key, string part, string alternative) => SettingFault.Refuse(
+        InputFaults.NotAllowedTogether, key, $"Differential privacy is not supported for {part}.",
+        $"{alternative} Or set privacy.mode = off.");
+}

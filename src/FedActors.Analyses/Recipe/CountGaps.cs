@@ -1,0 +1,81 @@
+using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+
+namespace FedActors.Analyses.Recipe;
+
+/// <summary>Measures how often each number is missing. A gap stands for the centre so far, so the mean of the known
+/// values needs their share. There is no such sum unless the first count has clearly found patients with gaps.
+/// </summary>
+internal sealed class CountGaps(TrainingJob job) : IAnalysis
+{
+    // A column that is nearly empty must not get a long step.
+    private const double LeastKnown = 0.2;
+
+    private static readonly SumAim Aim = new(Precision: 0.01, LargestShare: 0.03);
+
+    public Disclosure Limits => field ??= new(MostRounds: 1)
+    {
+        Sums = ["counts of missing values, with noise"],
+        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Aim.LargestShare))],
+    };
+
+    private InputPlan[] Inputs => field ??= [.. job.Model.Preparation.Inputs.Where(input => input.IsFilled)];
+
+    private double Weight => 1 / Math.Sqrt(Inputs.Length);
+
+    /// <summary>The share of the patients with a value in this column.</summary>
+    public static double ReadKnown(State state, InputPlan input)
+    {
+        var gap = state.Find<Gaps>()?.Columns.FirstOrDefault(gap => gap.Column == input.Column);
+        return Math.Max(LeastKnown, 1 - (gap?.Share ?? 0));
+    }
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithGaps == 0 || Inputs.Length == 0)
+            return null;
+        var question = new NoisyQuestion(job, state, Inputs.Length, (own, _) => new(Split(own)));
+        return question.ToStep("prepare", Aim.ChooseParts(job, state, Inputs.Length));
+    }
+
+    public State Fold(State state, OpenSum sum)
+    {
+        var means = state.Find<NoisyCounts>()!.Divide(sum);
+        var clear = Inputs.Zip(means.Values).Where(one => one.Second > 2 * means.Noise);
+        return state.With(new Gaps([.. clear.Select(one => new Gap(one.First.Column, one.Second / Weight))]));
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        if (state.Find<Gaps>() is not { Columns: var gaps })
+            return result;
+        var counts = state.Find<NoisyCounts>()!;
+        var named = gaps.Select(gap => $"'{gap.Column}'").ToList();
+        var columns = named.Count == 0 ? "" : $", above all in {HospitalChecks.Some(named)}";
+        return result.Warn(EvaluationFaults.ValuesFilledIn,
+            $"About {100 * counts.WithGaps / counts.Patients:0} % of the patients lack a value{columns}. The noisy "
+            + "mean of a column stands for its missing values.");
+    }
+
+    private PatientVectors Split(JobPatients patients)
+    {
+        var records = patients.Train.Usable(job.Model.Preparation, onlyLearnable: true);
+        var columns = Array.ConvertAll(Inputs, input => records.Table.Find(input.Column)!);
+        return new RowVectors(records.Patients, (record, vector) =>
+        {
+            for (var k = 0; k < columns.Length; k++)
+                vector[k] += PreparedTable.IsMissing(Inputs[k], columns[k], records.Rows[record]) ? Weight : 0;
+        }).AverageByPatient();
+    }
+
+    private sealed record Gap(string Column, double Share);
+
+    [Finding("gaps")]
+    private sealed record Gaps(Gap[] Columns);
+}

@@ -1,0 +1,276 @@
+using System.Runtime.CompilerServices;
+using FedActors.Analyses.Effects;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Fits;
+using FedActors.Analyses.FormulaFits;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.NoisyFits;
+using FedActors.Analyses.NoisySums;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Analyses.Regression;
+
+/// <summary>The analysis <c>regression</c> with noise. No sum counts the levels, so every declared one has a column.
+/// See NoisyFits.md.</summary>
+internal sealed class NoisyRegression
+{
+    private const string Key = "formula";
+
+    // A smaller mean weight gives a warning.
+    private const double HarmlessWeight = 0.9;
+
+    private readonly RegressionPlan _plan;
+    private readonly Design _design;
+    private readonly NoisyModel _noisy;
+    private readonly ConditionalWeakTable<Records, PatientTable> _tables = [];
+
+    // The design without its intercepts.
+    private readonly Design _slopes;
+
+    private NoisyRegression(RegressionPlan plan, JobContext job)
+    {
+        _plan = plan;
+        _design = Model.WidestDesign;
+        if (_design.Columns.Length > NoisyModel.MostParameters)
+            throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MostParameters} coefficients.",
+                "Use fewer terms, or analysis = train.");
+        _slopes = new Design(Formula, hasOtherIntercept: true, FormulaModel.ListAllLevels);
+        var selection = SelectRows(Model);
+        var family = ChooseFamily();
+        var need = NoisyModel.PlanNeed(family, _design.Columns.Length, hasEvents: selection.Event is not null);
+        var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need);
+        _noisy = new NoisyModel(cohort, family, [.. _slopes.Columns.Select(FindRange)], Tabulate)
+        {
+            Offset = Formula.Offsets.IsEmpty ? null : AddRanges(Formula.Offsets),
+        };
+    }
+
+    private FormulaModel Model => _plan.Model;
+
+    private Formula Formula => Model.Formula;
+
+    /// <exception cref="FaultException">The job has a fault, or a part that no proof covers.</exception>
+    public static IAnalysis Create(RegressionSettings settings, JobContext job)
+    {
+        RequireProvenKeys(settings);
+        var plan = new RegressionPlan(settings, job.Columns);
+        RequireProvenTerms(plan.Model);
+        if (settings.Effects is { } treatment)
+            return new NoisyEffects(plan, treatment, job).Compose();
+        var regression = new NoisyRegression(plan, job);
+        var names = plan.WidestCoefficients.ConvertAll(one => one.Name);
+        var contrasts = new Contrasts(settings.Contrasts, names);
+        var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MostCells);
+        var publication = new Publication(
+            limits, (state, result) => regression.AddSums(state, regression.Publish(state, result), contrasts));
+        return new Sequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
+    }
+
+    /// <summary>The rows with every value. The outcome needs no rule, because its range is public.</summary>
+    public static Selection SelectRows(FormulaModel model)
+    {
+        var selection = new Selection();
+        if (model.Survival is not null)
+        {
+            model.AddTo(selection);
+            return selection;
+        }
+        selection.Need(Key, model.Outcome);
+        selection.Need(model.Formula);
+        if (model.Family is not Family.Binomial)
+            return selection;
+        if (!model.Outcome.Range.IsWithin(ValueRange.YesOrNo))
+            throw model.Formula.Refuse($"The outcome '{model.Outcome.Name}' can have other values than 0 and 1.",
+                "Say which values count, as in I(stage >= 3), or choose another family.");
+        selection.Event = model.Outcome;
+        return selection;
+    }
+
+    private static void RequireProvenKeys(RegressionSettings settings)
+    {
+        const string Remove = "Remove the key.";
+        if (settings.Family == RegressionFamily.Cox)
+            throw NoiseFaults.RefuseUnproven(
+                "family", "a Cox model, because one patient changes the sums of all others",
+                "For hazard ratios, write family = piecewise-exponential, times = [7, 30, 90, 180].");
+        if (settings.Family == RegressionFamily.NegativeBinomial)
+            throw NoiseFaults.RefuseUnproven("family", "a negative binomial model",
+                "Write family = poisson. With noise, its errors allow for overdispersion.");
+        if (settings.Family is RegressionFamily.Ordinal or RegressionFamily.Multinomial or RegressionFamily.FineGray)
+            throw NoiseFaults.RefuseUnproven("family", $"the family {EnumText.Of(settings.Family)}",
+                "Make the outcome yes or no, and write family = binomial.");
+        if (settings.Mice is not null)
+            throw NoiseFaults.RefuseUnproven("mice", "an imputation", "Remove it. The job then uses complete cases.");
+        if (!settings.Subgroups.IsEmpty)
+            throw NoiseFaults.RefuseUnproven("subgroups", "subgroups", "Write an interaction and a contrast.");
+        if (settings.Test == TestMethod.Lrt)
+            throw NoiseFaults.RefuseUnproven("test", "a likelihood-ratio test", Remove);
+        if (settings is { Effects: not null, Contrasts.IsEmpty: false })
+            throw SettingFault.Forbid("contrasts", "with noise, a job has either effects or contrasts");
+        if (settings.Firth)
+            throw NoiseFaults.RefuseUnproven("firth", "Firth's correction", "Remove the key, and join rare values.");
+        if (settings.Weights is not null)
+            throw NoiseFaults.RefuseUnproven("weights", "weights", Remove);
+        if (settings.Propensity is not null)
+            throw NoiseFaults.RefuseUnproven(
+                "propensity", "propensity weights", "Adjust for its terms in the formula.");
+        if (settings.Errors is not (null or ErrorMethod.Model))
+            throw NoiseFaults.RefuseUnproven("errors", "robust errors",
+                "Remove the key. For patients with several rows, set privacy.rows-per-patient.");
+        if (settings.ByHospital)
+            throw NoiseFaults.RefuseUnproven("by-hospital", "figures of single hospitals", Remove);
+        if (settings.LeaveOneHospitalOut)
+            throw NoiseFaults.RefuseUnproven("leave-one-hospital-out", "a test at single hospitals", Remove);
+    }
+
+    private static void RequireProvenTerms(FormulaModel model)
+    {
+        if (model.Formula.HasHospitalStrata)
+            throw NoiseFaults.RefuseUnproven(
+                Key, "strata(hospital), because one patient changes her hospital's intercept",
+                "Remove it, or adjust for a declared column such as the region.");
+        if (model.Formula.HasRandomIntercept)
+            throw NoiseFaults.RefuseUnproven(Key, "a random intercept", "Adjust for a column such as the region.");
+        if (!model.Formula.HasIntercept)
+            throw NoiseFaults.RefuseUnproven(Key, "a formula without an intercept", "Keep the intercept.");
+        if (model.Survival?.Start is not null)
+            throw NoiseFaults.RefuseUnproven(Key, "entry times", "Write Surv(days, died).");
+    }
+
+    private static ValueRange AddRanges(IEnumerable<Expression> values) => values
+        .Select(value => NoisyCohort.RequireRange(value, Key))
+        .Aggregate((sum, next) => new ValueRange(sum.Low + next.Low, sum.High + next.High));
+
+    // Null for an indicator.
+    private static ValueRange? FindRange(DesignColumn column)
+    {
+        if (column.Factors.All(IsIndicator))
+            return null;
+        return column.Factors.Select(FindRange)
+            .Aggregate((product, next) => ValueRange.Follow(x => x[0] * x[1], product, next));
+    }
+
+    private static ValueRange FindRange(DesignFactor factor)
+    {
+        if (IsIndicator(factor))
+            return ValueRange.YesOrNo;
+        var range = NoisyCohort.RequireRange(factor.Variable.Value, Key);
+        if (factor.Variable.Spline is not { } spline)
+            return range;
+
+        // The range of an input only guides the first histogram, so a grid is good enough.
+        var values = Enumerable.Range(0, 101).Select(k => spline.Evaluate(range.Low + range.Width * k / 100));
+        var own = values.Select(basis => basis[factor.Index]).ToList();
+        return new ValueRange(own.Min(), Math.Max(own.Max(), own.Min() + 1e-3));
+    }
+
+    private static bool IsIndicator(DesignFactor factor) => factor.Variable is { HasLevels: true }
+        or { Value.Kind: ValueKind.Boolean }
+        or { Spline: null, Value.Column: { Minimum: 0, Maximum: 1, Step: 1 } };
+
+    private IBoundedFamily ChooseFamily()
+    {
+        if (Model.Intervals is { } intervals)
+            return new BoundedHazards(intervals.Grid);
+        if (Model.Family is Family.Binomial)
+            return new BoundedGlm(Model.Family, ValueRange.YesOrNo);
+        var range = NoisyCohort.RequireRange(Model.Outcome, Key);
+        if (Model.Family is Family.Poisson && range.Low < 0)
+            throw Formula.Refuse($"The outcome '{Model.Outcome.Name}' can be below 0, so it is no count.",
+                "Declare its minimum as 0, or choose another family.");
+        return new BoundedGlm(Model.Family!, range);
+    }
+
+    private PatientTable Tabulate(Records records) =>
+        _tables.GetValue(records, own => Model.Evaluate(_slopes, own, weights: null));
+
+    private JobResult Publish(State state, JobResult result)
+    {
+        var coefficients = new NoisyCoefficients(_noisy, state);
+        var named = _design.Columns.Select((column, k) => new NamedEstimate(column.Name, coefficients.Read(k)))
+            .ToList();
+        var hidden = named.Where((_, k) => !coefficients.IsShown(k)).ToList();
+        result = Model.AddNames(result, _design) with
+        {
+            Converged = coefficients.Objection is null ? true : null,
+            Terms = [.. named.Select(one => hidden.Contains(one) ? JobResult.Term.Hide(one.Name) : one.Publish())],
+            Methods = [.. result.Methods, .. DescribeMethod()],
+        };
+        result = NoisyEstimate.AddShares(result, named.Except(hidden));
+        foreach (var term in Formula.Terms)
+            result = Test(term, coefficients) is { } test ? result.Add(test) : result;
+        if (hidden.Count < named.Count && coefficients.MeanWeight < HarmlessWeight)
+            result = result.Warn(NoiseFaults.WeightsMatter, "Unusual patients counted less, with a mean weight of "
+                + $"about {coefficients.MeanWeight:0.00}. If an effect is not linear, or an interaction is missing, "
+                + "then an exact fit can give an estimate outside these intervals.");
+        if (hidden.Count > 0)
+            return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
+        if (Model.Survival is not null)
+            return result;
+        var values = named.ConvertAll(one => (double?)one.Estimate.Value);
+        return ScoreText.AddTo(result, Model, _design, values, FormulaModel.ListAllLevels, _noisy.Cohort.Job);
+    }
+
+    // The noise has paid for every figure that follows from the sums.
+    private JobResult AddSums(State state, JobResult result, Contrasts contrasts)
+    {
+        var noisy = new NoisyCoefficients(_noisy, state);
+        var coefficients = new Coefficients(
+            [.. result.Terms.Select(term => term.Estimate ?? double.NaN)],
+            (i, j) => noisy.IsShown(i) && noisy.IsShown(j) ? noisy.ReadCovariance(i, j) : double.NaN, _ => null);
+        return contrasts.AddTo(result with { Covariance = coefficients.ListCovariances() }, coefficients);
+    }
+
+    // Null if a coefficient of the term is hidden.
+    private ResultTest? Test(Term term, NoisyCoefficients coefficients)
+    {
+        int[] own = [.. Enumerable.Range(0, _design.Columns.Length).Where(k => _design.Columns[k].Term == term)];
+        if (own.Length == 0 || !Array.TrueForAll(own, coefficients.IsShown))
+            return null;
+        var values = Array.ConvertAll(own, k => coefficients.Read(k).Value);
+        return Significance.TestAllZero(term.Name, values, (i, j) => coefficients.ReadCovariance(own[i], own[j]));
+    }
+
+    private string ExplainHidden(NoisyCoefficients coefficients, List<NamedEstimate> hidden)
+    {
+        const string More = "Include more patients, use fewer terms, or raise privacy.epsilon.";
+        if (coefficients.Objection is { } objection)
+            return $"The noise hides all coefficients. {objection} {AdviseOnFamily()}{More}";
+        string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
+        if (numbers.Length > 0)
+            return $"The noise hides all coefficients, because the fit could not adjust for "
+                + $"{FitReport.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
+                + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
+        return $"The noise hides {FitReport.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
+            + $"events, or resembles another term. Join or remove rare values. {More}";
+    }
+
+    private string AdviseOnFamily()
+    {
+        if (Model.Intervals is not null)
+            return "Each interval needs many events, so list fewer or earlier times. ";
+        if (Model.Family is Family.Poisson && !Formula.Offsets.IsEmpty)
+            return "If a row has at most one event, write family = piecewise-exponential instead of an offset. ";
+        return _noisy.Family.HasDispersion ? "Narrow the range of the outcome, as with pmin(). " : "";
+    }
+
+    private IEnumerable<string> DescribeMethod()
+    {
+        yield return $"We fitted {Model.NameModel()}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
+            + "Bradshaw and Loh 2023). Patients with unusual inputs had weights below 1, and no outcome was clipped.";
+        foreach (var sentence in Model.DescribeTerms(FormulaModel.ListAllLevels))
+            yield return sentence;
+        var dispersion = _noisy.Family.HasDispersion ? ", with one estimated dispersion for all patients," : "";
+        yield return $"Standard errors come from a model-based sandwich{dispersion} and include the noise. So do the "
+            + "95 % Wald intervals and the two-sided p-values.";
+        yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If the model is wrong, "
+            + "the weights can shift an estimate from the unweighted one, and the rule does not see that.";
+    }
+}

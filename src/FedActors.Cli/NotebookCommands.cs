@@ -1,0 +1,130 @@
+using System.CommandLine;
+using FedActors.Client.Connection;
+using FedActors.Client.Notebooks;
+using FedActors.Client.Results;
+using FedActors.Client.Signing;
+using FedActors.Runtime.Api;
+using FedActors.Simulation.Runs;
+
+namespace FedActors.Cli;
+
+/// <summary><c>fedactors notebook</c>: the commands behind the packages for Python and R. Each reads a
+/// <see cref="NotebookRequest"/> and answers in JSON. A package pipes its request, so patients reach no file.</summary>
+internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
+{
+    private readonly Argument<string?> _request = new("REQUEST")
+    {
+        Description = "A JSON file. Default: standard input.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private delegate Task<object> Answer(NotebookRequest request, ParseResult parsed, CancellationToken cancel);
+
+    private ProgressLog Progress => terminal.ToProgress() with { IsBrief = true };
+
+    public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/python-and-r.md.")
+    {
+        CreateRun(), CreatePropose(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
+    };
+
+    private CommandWithExample CreateRun()
+    {
+        var command = Begin("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancel) =>
+        {
+            if (request.Study is null)
+                return Describe(await SimulateAsync(request, cancel));
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var study = new NotebookStudy(endpoint, Progress);
+            var job = await study.SubmitAsync(request, cancel);
+            return Describe(await ResearcherCommands.WaitAsync(job.Job, study.FetchAsync(job, request, cancel)));
+        });
+    }
+
+    private CommandWithExample CreatePropose()
+    {
+        var command = Begin("propose", "Proposes or amends a study whose jobs need no files.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancel) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            return (await new NotebookStudy(endpoint, Progress).ProposeAsync(request, cancel)).ToJson();
+        });
+    }
+
+    private CommandWithExample CreateReport()
+    {
+        var command = Begin("report", "Runs all planned jobs of a study, and answers with their results.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancel) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var name = $"{request.Study}";
+            var folder = new NotebookStudy(endpoint, Progress).Locate(request, name);
+            var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancel);
+            var outcomes = await ResearcherCommands.WaitAsync(name, run);
+            StudyCommands.RequireResults(outcomes);
+            return new
+            {
+                Page = Path.Combine(folder, ResultFolder.StudyPage),
+                Document = Path.Combine(folder, ResultFolder.StudyDocument),
+                Results = outcomes.ToDictionary(one => one.Job, one => Describe(new(one.Result!, one.Folder))),
+            };
+        });
+    }
+
+    private CommandWithExample CreatePredict() => Serve(
+        Begin("predict", "Applies a regression or a trained model to a data frame."),
+        (request, _, cancel) =>
+            Task.FromResult<object>(
+                NotebookPatients.Predict(request.Folder, request.RequireFrame(), Progress, cancel)));
+
+    private CommandWithExample CreateDictionary()
+    {
+        var command = Begin("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancel) =>
+        {
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            return await new NotebookStudy(endpoint, Progress).FetchDictionaryAsync(request.Dataset, cancel);
+        });
+    }
+
+    private CommandWithExample CreateMock()
+    {
+        var command = Begin("mock", "Makes up a data frame that follows a dictionary.");
+        var size = new MockOptions(command);
+        return Serve(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.MakeUp(
+            request.ReadDictionary(), parsed.GetValue(size.Patients), parsed.GetValue(size.Hospitals))));
+    }
+
+    private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancel) =>
+        SimulatedFrame.RunAsync(request,
+            (file, options) =>
+                RoundProgress.WatchAsync(terminal, observer => simulate(file, options, observer, cancel)),
+            Progress, cancel);
+
+    private static object Describe(NotebookResult result)
+    {
+        using var text = new StringWriter();
+        PaperText.Print(Terminal.ConsoleOn(text, plain: true, colours: false), result.Result, explains: true);
+        var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
+        return result.ToDocument(string.Join('\n', lines));
+    }
+
+    private CommandWithExample Begin(string name, string description) =>
+        new(name, description, $"fedactors notebook {name} request.json --json") { _request };
+
+    private CommandWithExample Serve(CommandWithExample command, Answer answer)
+    {
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var file = parsed.GetValue(_request);
+            await using var json = file is null ? Console.OpenStandardInput() : File.OpenRead(file);
+            var request = await NotebookRequest.ReadAsync(json, cancel);
+            terminal.Answer(isJson: true, await answer(request, parsed, cancel), text: "");
+        });
+        return command;
+    }
+}

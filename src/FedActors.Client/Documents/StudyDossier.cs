@@ -1,0 +1,35 @@
+using FedActors.Analyses;
+using FedActors.Analyses.Formulas;
+using FedActors.Client.JobFiles;
+using FedActors.Client.Results;
+using FedActors.Core.Dictionaries;
+using FedActors.Data.Sections;
+using FedActors.Protocol.Faults;
+using FedActors.Reports.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.Documents;
+
+/// <summary>Writes the <see cref="Dossier"/> of a study file. It needs no node and no identity.</summary>
+public static class StudyDossier
+{
+    /// <param name="dictionary">A file; null for those of the planned jobs, or else the one beside the study.</param>
+    /// <exception cref="FaultException">A file has faults, or the document cannot be written.</exception>
+    public static void Write(string study, string? dictionary, string output)
+    {
+        var plan = StudyFile.Read(study);
+        var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        var beside = Path.Combine(Path.GetDirectoryName(study) ?? "", DictionaryFile.UsualName);
+        var ofJobs = planned.SelectMany(job => job.Job.Dictionary).DistinctBy(column => column.Name).ToList();
+        var columns = dictionary is null && ofJobs.Count > 0
+            ? new DataDictionary(ofJobs)
+            : DictionaryFile.Read(dictionary ?? beside, DictionarySection.Read);
+        StudyColumns.RequireDefinitions(plan, columns);
+
+        var words = new StudyWords(plan, planned, columns, AnalysisCatalog.BuiltIn);
+        var document = new WordFile(Dossier.Name(words));
+        foreach (var passage in Dossier.Write(words))
+            document.Add(passage);
+        document.Write(output);
+    }
+}

@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Reads the sections <c>variables</c> and <c>populations</c> of a study or a job.</summary>
+internal static class DefinitionSection
+{
+    public const string Variables = "variables";
+    public const string Populations = "populations";
+
+    /// <param name="owner">Receives the faults.</param>
+    public static ImmutableArray<Definition> ReadVariables(HoconReader owner) =>
+        ReadAll(owner.Section(Variables), (entry, name) => Read(entry, name, "is") with
+        {
+            Unit = entry.Text("unit", ""),
+            Step = entry.Has("step")
+                ? entry.Number("step", 1 / DeclarationRules.Largest, DeclarationRules.Largest)
+                : null,
+        });
+
+    /// <inheritdoc cref="ReadVariables"/>
+    public static ImmutableArray<Definition> ReadPopulations(HoconReader owner) =>
+        ReadAll(owner.Section(Populations), (entry, name) => Read(entry, name, "where"));
+
+    private static Definition Read(HoconReader entry, string name, string key) =>
+        new(name, entry.Filled(key, "The definition is empty.", $"Write {key} = \"age >= 80\"."))
+        {
+            Label = entry.Text("label", ""),
+        };
+
+    private static ImmutableArray<Definition> ReadAll(HoconReader section, Func<HoconReader, string, Definition> read)
+    {
+        var definitions = ImmutableArray.CreateBuilder<Definition>();
+        foreach (var name in section.KeysAsWritten)
+        {
+            var entry = section.Section(name);
+            definitions.Add(read(entry, name));
+            entry.Done();
+        }
+        return definitions.ToImmutable();
+    }
+}

@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Client.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>The text of a job before it is read, and the keys that replace its own.</summary>
+/// <param name="Path">Faults name it, and the job's other files lie beside it.</param>
+public sealed record JobSource(string Text, string Path)
+{
+    private ImmutableArray<KeyValuePair<string, string>> Overrides { get; init; } = [];
+
+    /// <exception cref="FaultException">FA-1001: the file is missing, or cannot be read.</exception>
+    public static JobSource Read(string path)
+    {
+        if (!File.Exists(path))
+            throw new FaultException(new Fault(ClientFaults.JobFileMissing, $"There is no file '{path}'.",
+                path, "Give the path of a job file, for example samples/breast-tumour/job.conf."));
+        return new JobSource(
+            HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, "Check that this user may read the file."),
+            path);
+    }
+
+    /// <summary>The job with another value, in HOCON, for a key below <c>job</c>.</summary>
+    public JobSource Set(string key, string value) => this with { Overrides = Overrides.Add(new($"job.{key}", value)) };
+
+    /// <summary>The job under another name.</summary>
+    public JobSource Rename(string name) => Set("name", HoconWriter.WriteText(name));
+
+    /// <summary>Whether the job has this key below <c>job</c>.</summary>
+    public bool Has(string key) => Parse().Given.HasPath($"job.{key}");
+
+    /// <summary>The job that <c>model.from</c> names; null if it names a folder, or if there is no such key.</summary>
+    public string? FindTestedJob()
+    {
+        var name = Parse().Peek("model.from");
+        var folder = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path) ?? "", name);
+        return HospitalId.IsPlain(name) && !Directory.Exists(folder) ? name : null;
+    }
+
+    /// <summary>The job's own name; empty if it has none.</summary>
+    public string FindName() => Parse().Peek("name");
+
+    /// <inheritdoc cref="JobFile.Of"/>
+    public JobFile Open(StudyPlan? study = null) => JobFile.Of(Text, Path, Overrides, AnalysisCatalog.BuiltIn, study);
+
+    private JobText Parse() => new(Text, Path, Overrides);
+}

@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using FedActors.Analyses.Formulas;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Chooses the variables that a job carries. It takes only those of its study that it names. So a job stays
+/// the same when an amendment adds a variable.</summary>
+internal static partial class UsedVariables
+{
+    /// <param name="inherited">Those of the study, and of the model that the job tests.</param>
+    public static ImmutableArray<Definition> List(JobContext job, IEnumerable<Definition> inherited)
+    {
+        var own = job.Settings.Variables.AddRange(ListUnnamed(job));
+        var texts = ListTexts(job.Settings.Own).Append(job.Where).Concat(own.Select(variable => variable.Is));
+        var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text))
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var used = new List<Definition>();
+
+        // A variable can only use earlier ones.
+        foreach (var variable in inherited.Reverse().Where(variable => names.Contains(variable.Name)))
+        {
+            used.Insert(0, variable);
+            names.UnionWith(ExpressionText.ListNames(variable.Is));
+        }
+        return [.. used.Concat(own).Distinct()];
+    }
+
+    // An input such as I(weight < 2500) is a variable with its text as its name.
+    private static IEnumerable<Definition> ListUnnamed(JobContext job)
+    {
+        var dictionary = new DataDictionary(job.Dictionary);
+        var listed = WantedColumns.Find(job)?.ListColumns() ?? [];
+        return listed.Where(name => Call().IsMatch(name) && dictionary.Find(name) is null)
+            .Where(name => !job.Dictionary.IsEmpty || name.StartsWith("I(", StringComparison.Ordinal))
+            .Select(name => new Definition(name, name));
+    }
+
+    private static IEnumerable<string> ListTexts(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.String => [value.GetString()!],
+        JsonValueKind.Array => value.EnumerateArray().SelectMany(ListTexts),
+        JsonValueKind.Object => value.EnumerateObject().SelectMany(entry => ListTexts(entry.Value)),
+        _ => [],
+    };
+
+    [GeneratedRegex(@"^[A-Za-z][\w.]*\(.*\)$")]
+    private static partial Regex Call();
+}

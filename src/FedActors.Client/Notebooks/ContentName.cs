@@ -1,0 +1,81 @@
+using System.Text.Json.Nodes;
+using FedActors.Analyses;
+using FedActors.Analyses.Formulas;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>Names a job by what it asks. A job runs once, so the same question then costs nothing a second time.
+/// </summary>
+public static class ContentName
+{
+    /// <summary>The name of a job while it is read.</summary>
+    public const string None = "unnamed";
+
+    private const int Digits = 10;
+
+    /// <summary>Such as <c>regression-3fa2c1d09b</c>.</summary>
+    public static string Write(string start, Digest content) => $"{start}-{$"{content}"[..Digits]}";
+
+    /// <summary>The job with only the columns that it uses. So it stays the same if a dataset or a study gains a
+    /// column. A job that takes all columns takes those of its study.</summary>
+    public static CompiledJob KeepUsedColumns(CompiledJob compiled, StudyPlan study)
+    {
+        var job = JobContext.Read(compiled);
+        var used = ListColumns(compiled);
+        if (WantedColumns.Find(job) is { TakesAllColumns: true } wanted)
+            used = used.Where(column => study.Covers(column) || wanted.ListColumns().Contains(column));
+        var mentioned = job.Settings.Variables.Select(variable => variable.Is).Append(job.Where)
+            .SelectMany(ExpressionText.ListNames);
+        var columns = used.Concat(mentioned).Distinct(StringComparer.OrdinalIgnoreCase);
+        var dictionary = new DataDictionary(job.Dictionary).Expand(columns);
+        return (job with { Settings = job.Settings with { Dictionary = dictionary.Entries } }).Compile();
+    }
+
+    /// <summary>The job under its own name, or else under that of its content.</summary>
+    public static CompiledJob Give(CompiledJob compiled)
+    {
+        if (compiled.Terms.Name != None)
+            return compiled;
+        var job = Normalise(JobContext.Read(compiled));
+        var normalised = job.Compile();
+        return normalised.Rename(Write(job.Settings.Analysis, normalised.Hash));
+    }
+
+    /// <summary>The planned job that asks the same; null if there is none. A job with a name finds only its namesake.
+    /// </summary>
+    public static CompiledJob? FindPlanned(CompiledJob job, StudyPlan study)
+    {
+        var content = HashWithoutDictionary(job);
+        return study.Jobs.Where(planned => job.Terms.Name == None || job.Terms.Name == planned.Terms.Name)
+            .Where(planned => HashWithoutDictionary(planned) == content)
+            .FirstOrDefault(planned => ListColumns(planned).SequenceEqual(ListColumns(job)));
+    }
+
+    // R rewrites spaces and quotes, so they must not change the name of a job.
+    private static JobContext Normalise(JobContext job)
+    {
+        var settings = job.Settings;
+        if (settings.Where.Length > 0)
+            settings = settings with { Where = ExpressionText.Normalise(settings.Where) };
+        var own = JsonObject.Create(settings.Own)!;
+        if ((string?)own["formula"] is { } formula)
+            own["formula"] = ExpressionText.Normalise(formula);
+        return job with { Settings = settings.WithOwn(own) };
+    }
+
+    // Hospitals accept only their own declarations, so two jobs that run cannot differ in them.
+    private static Digest HashWithoutDictionary(CompiledJob compiled)
+    {
+        var job = Normalise(JobContext.Read(compiled));
+        return (job with { Settings = job.Settings with { Dictionary = [] } }).Compile().Rename(None).Hash;
+    }
+
+    private static IEnumerable<string> ListColumns(CompiledJob job) =>
+        AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.Columns.Order(StringComparer.Ordinal);
+}

@@ -1,0 +1,94 @@
+using System.Globalization;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Tables;
+using FedActors.Client.Connection;
+using FedActors.Client.Results;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
+using FedActors.Data.Drafting;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>Makes up patients for Python and R, and predicts for theirs.</summary>
+public static class NotebookPatients
+{
+    /// <summary>The patients of <see cref="MockPatients"/>. A code for a missing value is a missing value.</summary>
+    public static List<NotebookColumn> MakeUp(DataDictionary dictionary, int patients, int hospitals)
+    {
+        var lines = MockPatients.MakeLines(dictionary, patients, hospitals).ToList();
+        return [.. lines[0].Select((name, k) => Convert(name, lines.Skip(1).Select(line => line[k])))];
+
+        NotebookColumn Convert(string name, IEnumerable<string> cells)
+        {
+            var column = dictionary.Find(name);
+            return new NotebookColumn(name, [.. cells.Select(cell => ReadCell(cell, column))])
+            {
+                Values = column?.Type == ColumnType.Category ? column.Values : null,
+                Label = column?.Label is { Length: > 0 } label ? label : null,
+            };
+        }
+    }
+
+    /// <summary>The column <c>response</c>, with one prediction for each row. A regression also gives <c>link</c>.
+    /// </summary>
+    /// <param name="folder">Holds a result.</param>
+    /// <exception cref="FaultException">FA-4008: the result predicts nothing. Or the patients do not fit it.
+    /// </exception>
+    public static List<NotebookColumn> Predict(
+        string folder, DataFrame frame, ProgressLog progress, CancellationToken cancel)
+    {
+        var file = Path.Combine(folder, "result.json");
+        if (!File.Exists(file))
+            throw Refuse("The result's folder is gone.", folder, "Repeat the call that gave the result.");
+        var result = JobResult.Parse(File.ReadAllBytes(file));
+        if (result.Predictor is { } predictor)
+            return Predict(predictor, KeptVariables.Of(result), frame, progress);
+        if (result.WeightsSha256 is null)
+            throw Refuse("This result predicts nothing for new patients.", folder,
+                "A training predicts. So does a gaussian, binomial, count or Cox regression that has converged and "
+                    + "shows all its coefficients. It has no random intercept, and only a Cox model may have "
+                    + "strata(hospital).");
+        var patients = new NewPatients(TrainedModel.Read(folder), frame.ToSource(), [], readsTarget: false, cancel);
+        foreach (var note in patients.Notes)
+            progress.Note(note);
+        return [new NotebookColumn("response", patients.ListAnswers())];
+    }
+
+    private static List<NotebookColumn> Predict(
+        LinearPredictor predictor, KeptVariables variables, DataFrame frame, ProgressLog progress)
+    {
+        var needed = predictor.ListNeeded(variables);
+        var table = frame.ToTable().Keep(needed);
+        if (PreparedTable.Missing(needed.Entries.Select(column => column.Name), table) is { } missing)
+            throw new FaultException(missing with { Where = "the new patients", Fix = "Add it to the data frame." });
+
+        // A formula holds beyond the range of its patients, although nothing has tested it there.
+        var unbounded = new DataDictionary(needed.Entries.Select(one => one with { Minimum = null, Maximum = null }));
+        table = new DictionaryCheck(table, frame.ToSource()).Apply(unbounded);
+        var check = new DictionaryCheck(table, frame.ToSource());
+        foreach (var column in needed.Entries.Where(column => !check.Passes(column)))
+            progress.Note($"'{column.Name}' leaves its range of {Write(column.Minimum)} to {Write(column.Maximum)}. "
+                + "These predictions extrapolate. Check the unit.");
+        var (link, response) = predictor.Predict(table, variables);
+        return [new("link", [.. link.Cast<object>()]), new("response", [.. response.Cast<object>()])];
+
+        static string Write(double? end) => end is { } number ? NumberText.Of(number) : "any number";
+    }
+
+    private static object? ReadCell(string cell, DeclaredColumn? column)
+    {
+        if (column?.Missing.Contains(cell) == true)
+            return null;
+        var isNumber = column?.Type is ColumnType.Number or ColumnType.Boolean;
+        return isNumber ? double.Parse(cell, CultureInfo.InvariantCulture) : cell;
+    }
+
+    private static FaultException Refuse(string what, string folder, string fix) =>
+        new(new Fault(JobFaults.NoModelToStartFrom, what, folder, fix));
+}

@@ -1,0 +1,115 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Data.Queries;
+using FedActors.Data.Sections;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>What the package for Python or R sends to <c>fedactors notebook</c>. Each command reads some of the keys.
+/// A job, a study or a dictionary is the path of its file, or an object with the keys of that file.</summary>
+public sealed record NotebookRequest
+{
+    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web);
+
+    public JsonNode? Job { get; init; }
+
+    /// <summary>For <c>propose</c>, the whole study. Else its name; null in a simulation.</summary>
+    public JsonNode? Study { get; init; }
+
+    /// <summary>Why the study is amended; null for a new study.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>The name of a hospitals' dataset.</summary>
+    public string Dataset { get; init; } = "";
+
+    /// <summary>The patients of a simulation or a prediction.</summary>
+    public DataFrame? Frame { get; init; }
+
+    /// <summary>In a simulation, it replaces the job's own.</summary>
+    public JsonNode? Dictionary { get; init; }
+
+    /// <summary>What a study would give to all jobs of a simulation.</summary>
+    public JsonObject? Variables { get; init; }
+
+    /// <inheritdoc cref="Variables"/>
+    public JsonObject? Populations { get; init; }
+
+    /// <summary>The folder below which results go. For <c>predict</c>, the folder of the result.</summary>
+    public string Folder { get; init; } = "out";
+
+    /// <exception cref="FaultException">The text is no request. The fault quotes none of it.</exception>
+    public static async Task<NotebookRequest> ReadAsync(Stream json, CancellationToken cancel)
+    {
+        try
+        {
+            return await JsonSerializer.DeserializeAsync<NotebookRequest>(json, Json, cancel) ?? new NotebookRequest();
+        }
+        catch (JsonException e)
+        {
+            throw Refuse($"The request has a wrong value at {e.Path}.");
+        }
+    }
+
+    /// <summary>The job, with the dictionary of this request.</summary>
+    public JobSource ReadJob()
+    {
+        var job = ReadJob(Job);
+        if (Dictionary is null)
+            return job;
+        return job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(ReadDictionary().Entries)));
+    }
+
+    /// <summary>A study that has only the variables and populations of this request.</summary>
+    /// <exception cref="FaultException">A definition has faults.</exception>
+    public StudyPlan ReadVocabulary()
+    {
+        var text = WriteFile(StudyFile.Key,
+            [new(DefinitionSection.Variables, Variables), new(DefinitionSection.Populations, Populations)]);
+        var faults = new List<Fault>();
+        var section = HoconReader.Of(
+            HoconFile.Parse(text, HoconReader.Notebook), StudyFile.Key, HoconReader.Notebook, faults);
+        var study = new StudyPlan("", "", "", Ends: default, People: [], Hospitals: [], "", Columns: [], Jobs: [])
+        {
+            Variables = DefinitionSection.ReadVariables(section),
+            Populations = DefinitionSection.ReadPopulations(section),
+        };
+        return faults.Count == 0 ? study : throw new FaultException(faults);
+    }
+
+    public DataDictionary ReadDictionary() => Dictionary switch
+    {
+        JsonObject columns => DictionaryFile.Parse(
+            $"{DictionaryFile.Key} {HoconWriter.WriteValue(columns)}", HoconReader.Notebook, DictionarySection.Read),
+        JsonValue path => DictionaryFile.Read($"{path}", DictionarySection.Read),
+        _ => throw Refuse("A dictionary is a file, or has one entry for each column."),
+    };
+
+    public DataFrame RequireFrame() => Frame ?? throw Refuse("The request has no data frame.");
+
+    internal static JobSource ReadJob(JsonNode? job) => job switch
+    {
+        JsonObject keys => new JobSource(WriteFile("job", keys), HoconReader.Notebook),
+        JsonValue path => JobSource.Read($"{path}"),
+        _ => throw Refuse("A job is a file, or has a name for each of its keys."),
+    };
+
+    /// <summary>The text of a file with one section. An argument in Python or R has '_' where a key has '-'.</summary>
+    internal static string WriteFile(string section, IEnumerable<KeyValuePair<string, JsonNode?>> keys)
+    {
+        var written = new JsonObject();
+        foreach (var (key, value) in keys.Where(key => key.Value is not null))
+        {
+            if (!written.TryAdd(key.Replace('_', '-'), value!.DeepClone()))
+                throw Refuse($"The key '{key}' is given twice.");
+        }
+        return HoconWriter.Write(new JsonObject { [section] = written });
+    }
+
+    internal static FaultException Refuse(string what) => new(new Fault(InputFaults.Usage, what, HoconReader.Notebook,
+        "See docs/python-and-r.md. The package and the program must have the same version."));
+}

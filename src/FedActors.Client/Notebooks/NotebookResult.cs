@@ -1,0 +1,64 @@
+using System.Text.Json.Nodes;
+using FedActors.Client.Results;
+using FedActors.Core.Results;
+using FedActors.Protocol.Studies;
+using FedActors.Reports;
+using FedActors.Reports.Papers;
+using FedActors.Reports.Plots;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>A result, in the forms that Python and R show. So neither package computes or words anything.</summary>
+/// <param name="Folder">The absolute path of its files.</param>
+public sealed record NotebookResult(JobResult Result, string Folder)
+{
+    /// <summary>The answer of <c>fedactors notebook run</c>.</summary>
+    /// <param name="text">The result as the command line prints it.</param>
+    public object ToDocument(string text) => new
+    {
+        Folder,
+        Json = JsonNode.Parse(Result.ToBytes()),
+        Text = text,
+        Tables = CsvTables.List(Result).DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns),
+        Printed = PaperTables.List(Result),
+        Figures = Figures.List(Result).Select(Describe),
+    };
+
+    private static IEnumerable<NotebookColumn> ListColumns(ResultTable table)
+    {
+        var rows = table.Rows.Select(object?[] (row) => [.. row.Labels, .. row.Values.Cast<object>()]).ToList();
+        return table.Columns.Select((name, k) => new NotebookColumn(name, [.. rows.Select(row => row[k])]));
+    }
+
+    private object Describe(Figure figure)
+    {
+        var chart = figure as Chart;
+        var forest = figure as Forest;
+        return new
+        {
+            figure.Name,
+            figure.Caption,
+            File = Path.Combine(Folder, ResultFolder.NameFile(figure)),
+            X = Describe(chart?.X ?? forest?.Axis),
+            Y = Describe(chart?.Y),
+            chart?.Lines,
+            chart?.Dots,
+            forest?.Neutral,
+            forest?.Rows,
+        };
+    }
+
+    private static object? Describe(Axis? axis) =>
+        axis is null ? null : new { axis.Name, axis.From, axis.To, axis.IsLog };
+}
+
+/// <summary>A column of a table for Python or R.</summary>
+/// <param name="Cells">Texts or numbers. Null and NaN are missing values.</param>
+public sealed record NotebookColumn(string Name, object?[] Cells)
+{
+    /// <summary>For a category: its values, in their order. Else null.</summary>
+    public IReadOnlyList<string>? Values { get; init; }
+
+    /// <inheritdoc cref="DeclaredColumn.Label"/>
+    public string? Label { get; init; }
+}

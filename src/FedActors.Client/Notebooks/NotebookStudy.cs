@@ -1,0 +1,120 @@
+using System.Text.Json.Nodes;
+using FedActors.Client.Connection;
+using FedActors.Client.JobFiles;
+using FedActors.Client.Results;
+using FedActors.Client.Signing;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>A researcher's work in a federation, from Python or R. A job here needs no name and no dictionary.
+/// </summary>
+public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
+{
+    private const string JobsKey = "jobs";
+
+    private readonly Researcher _researcher = new(hub, progress);
+    private string? _dictionary;
+
+    /// <summary>Signs and submits the request's job. If the hub knows it already, nothing changes.</summary>
+    /// <exception cref="FaultException">The job has faults, or the hub refuses it.</exception>
+    public async Task<JobAccepted> SubmitAsync(NotebookRequest request, CancellationToken cancel)
+    {
+        var study = await _researcher.FetchStudyAsync($"{request.Study}", cancel);
+        var plan = study.Signed.Plan;
+        var source = NotebookRequest.ReadJob(request.Job);
+        var submission = await _researcher.PrepareAsync(await CompleteAsync(source, plan, cancel), study, cancel);
+        var job = Trim(submission.Job, source, plan);
+        var named = ContentName.Give(job);
+        // An amendment can plan a job that the hub has already. A second run would spend its budget again.
+        var wasAsked = job.Terms.Name == ContentName.None
+            && study.Jobs.Any(known => known.Name == named.Terms.FullName && (known.IsDone || !known.IsOver));
+        job = wasAsked ? named : ContentName.FindPlanned(job, plan) ?? named;
+        return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancel)).Document;
+    }
+
+    /// <summary>Waits for a job's end, and fetches its result.</summary>
+    /// <exception cref="FaultException">The fault with which the job has failed.</exception>
+    public async Task<NotebookResult> FetchAsync(JobAccepted job, NotebookRequest request, CancellationToken cancel)
+    {
+        await _researcher.AwaitAsync(job, cancel);
+        var folder = Locate(request, job.Job);
+        return new NotebookResult(await ResultExport.ExportAsync(hub, job.Job, folder, progress, cancel), folder);
+    }
+
+    /// <summary>The folder for a job or a study. Two federations can have the same names, so each has a folder.
+    /// </summary>
+    public string Locate(NotebookRequest request, string name)
+    {
+        var federation = ContentName.Write("federation", hub.RequirePerson().Roster.Federation);
+        return Path.GetFullPath(Path.Combine(request.Folder, federation, name));
+    }
+
+    /// <summary>Signs the request's study, and sends it to the data officers. With a reason, it is an amendment.
+    /// </summary>
+    /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
+    public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancel)
+    {
+        var plan = request.Study switch
+        {
+            JsonObject keys => await ReadPlanAsync(keys, cancel),
+            JsonValue path => StudyFile.Read($"{path}"),
+            _ => throw NotebookRequest.Refuse("A study is a file, or has a name for each of its keys."),
+        };
+        var signed = request.Reason is { } reason
+            ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancel)
+            : _researcher.Sign(plan);
+        return await OperatorClient.AskAsync<StudyDetails>(hub, signed, cancel);
+    }
+
+    /// <summary>The dictionary that most hospitals have for a dataset, with the keys of its file.</summary>
+    public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel)
+    {
+        var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, new OperatorRequest.ShowDataset(name), cancel);
+        foreach (var difference in dataset.Differences)
+            progress.Note(PeerText.Safe(difference));
+        return DictionaryFile.Describe(dataset.Columns);
+    }
+
+    private async Task<StudyPlan> ReadPlanAsync(JsonObject study, CancellationToken cancel)
+    {
+        var keys = study.Where(key => key.Key != JobsKey).ToDictionary();
+        keys.TryAdd("people", HoconWriter.List([hub.RequirePerson().Name]));
+        var config = HoconFile.Parse(NotebookRequest.WriteFile(StudyFile.Key, keys), HoconReader.Notebook);
+        var plan = StudyFile.ReadWithoutJobs(config, HoconReader.Notebook);
+        var jobs = new List<CompiledJob>();
+        foreach (var source in ListJobs(study[JobsKey]))
+        {
+            var file = (await CompleteAsync(source, plan, cancel)).Open(plan);
+            jobs.Add(ContentName.Give(Trim(JobSubmission.Prepare(file, plan).Job, source, plan)));
+        }
+        return plan with { Jobs = [.. jobs] };
+    }
+
+    // An object gives each job its name.
+    private static IEnumerable<JobSource> ListJobs(JsonNode? jobs) => jobs switch
+    {
+        null => [],
+        JsonArray list => list.Select(NotebookRequest.ReadJob),
+        JsonObject named => named.Select(job => NotebookRequest.ReadJob(job.Value).Rename(job.Key)),
+        _ => [NotebookRequest.ReadJob(jobs)],
+    };
+
+    private async Task<JobSource> CompleteAsync(JobSource job, StudyPlan study, CancellationToken cancel)
+    {
+        if (!job.Has("name"))
+            job = job.Rename(ContentName.None);
+        if (job.Has(DictionaryFile.Key))
+            return job;
+        _dictionary ??= HoconWriter.WriteValue(await FetchDictionaryAsync(study.Dataset, cancel));
+        return job.Set(DictionaryFile.Key, _dictionary);
+    }
+
+    // A job with its own dictionary must stay as 'job run' would sign it.
+    private static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study) =>
+        source.Has(DictionaryFile.Key) ? job : ContentName.KeepUsedColumns(job, study);
+}

@@ -1,0 +1,167 @@
+using DocumentFormat.OpenXml;
+using DocumentFormat.OpenXml.Packaging;
+using DocumentFormat.OpenXml.Wordprocessing;
+using FedActors.Client.Files;
+using FedActors.Protocol.Faults;
+using FedActors.Reports.Studies;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Client.Results;
+
+/// <summary>An editable Word document on A4, with plain styles.</summary>
+public sealed class WordFile
+{
+    // In twentieths of a point.
+    private const int PageWidth = 11_906;
+    private const int PageHeight = 16_838;
+    private const int Margin = 1134;
+    private const int TextWidth = PageWidth - 2 * Margin;
+    private const int NameWidth = 2500;
+
+    private const string TitleStyle = "Title";
+    private const string HeadingStyle = "Heading1";
+    private const string CaptionStyle = "Caption";
+    private const string CellStyle = "TableText";
+
+    private readonly Body _body = new();
+
+    public WordFile(string title) => _body.Append(WriteParagraph(title, TitleStyle));
+
+    public void Add(Passage passage)
+    {
+        if (passage.IsEmpty())
+            return;
+        _body.Append(WriteParagraph(passage.Heading, HeadingStyle));
+        _body.Append(passage.Paragraphs.Select(text => WriteParagraph(text)));
+        if (passage.Facts.IsEmpty)
+            return;
+        int[] widths = [NameWidth, TextWidth - NameWidth];
+        var table = BeginTable(widths, hasInnerRules: true);
+        table.Append(passage.Facts.Select(fact => WriteRow([fact.Name, fact.Text], widths)));
+        _body.Append(table);
+    }
+
+    /// <summary>A table as a journal prints it: its title above, three rules, and its note below.</summary>
+    public void Add(TextTable table)
+    {
+        foreach (var (place, part) in table.Split().Index())
+        {
+            _body.Append(WriteParagraph(place == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
+            var widths = ChooseWidths(part);
+            var written = BeginTable(widths, hasInnerRules: false);
+            written.Append(WriteFigures([.. part.Head], widths, isHead: true));
+            written.Append(part.Rows.Select(row => WriteFigures(row, widths, isHead: false)));
+            _body.Append(written);
+        }
+        _body.Append(WriteParagraph(table.Note, CellStyle));
+    }
+
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public void Write(string path)
+    {
+        using var bytes = new MemoryStream();
+        using (var file = WordprocessingDocument.Create(bytes, WordprocessingDocumentType.Document))
+        {
+            var main = file.AddMainDocumentPart();
+            main.AddNewPart<StyleDefinitionsPart>().Styles = DefineStyles();
+            var body = (Body)_body.CloneNode(deep: true);
+            body.Append(new SectionProperties(
+                new PageSize { Width = PageWidth, Height = PageHeight },
+                new PageMargin { Top = Margin, Bottom = Margin, Left = Margin, Right = Margin }));
+            main.Document = new Document(body);
+        }
+        OutputFile.Write(path, () => File.WriteAllBytes(path, bytes.ToArray()));
+    }
+
+    private static Paragraph WriteParagraph(string text, string? style = null) =>
+        new(new Run(new Text(Join(text))))
+        {
+            ParagraphProperties = style is null ? null : new ParagraphProperties(new ParagraphStyleId { Val = style }),
+        };
+
+    private static Table BeginTable(int[] widths, bool hasInnerRules)
+    {
+        var borders = new TableBorders(Rule<TopBorder>(), Rule<BottomBorder>());
+        if (hasInnerRules)
+            borders.Append(Rule<InsideHorizontalBorder>());
+        return new Table(
+            new TableProperties(
+                Measure<TableWidth>(widths.Sum()), borders, new TableLayout { Type = TableLayoutValues.Fixed }),
+            new TableGrid(widths.Select(width => new GridColumn { Width = $"{width}" })));
+    }
+
+    private static T Rule<T>() where T : BorderType, new() =>
+        new() { Val = BorderValues.Single, Size = 4, Color = "888888" };
+
+    // No word or number may break. The remaining room goes to the columns whose cells would take several lines.
+    private static int[] ChooseWidths(TextTable table)
+    {
+        const int Letter = 110, Padding = 240;
+        var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
+        var words = columns.ConvertAll(cells => cells.SelectMany(cell => Join(cell).Split(' ', '-')));
+        var least = words.ConvertAll(own => Padding + Letter * own.Max(word => word.Length));
+        var wanted = columns.Zip(least, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
+        var room = Math.Max(0, TextWidth - least.Sum());
+        var widths = least.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();
+        return [.. widths.Select(width => (int)(width * TextWidth / widths.Sum()))];
+    }
+
+    // Signs stay on their number's line.
+    private static string Join(string text) => Passage.Clean(text)
+        .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0");
+
+    private static TableRow WriteFigures(string[] cells, int[] widths, bool isHead)
+    {
+        var row = new TableRow(new TableRowProperties(isHead ? new TableHeader() : new CantSplit()));
+        foreach (var (column, text) in cells.Index())
+        {
+            var paragraph = WriteParagraph(text, CellStyle);
+            paragraph.ParagraphProperties!.KeepNext = new KeepNext();
+            if (text.StartsWith(' '))
+                paragraph.ParagraphProperties.Indentation = new Indentation { Left = "200" };
+            if (column > 0)
+                paragraph.ParagraphProperties.Justification = new Justification { Val = JustificationValues.Right };
+            var properties = new TableCellProperties(Measure<TableCellWidth>(widths[column]));
+            if (isHead)
+            {
+                paragraph.GetFirstChild<Run>()!.RunProperties = new RunProperties(new Bold());
+                properties.Append(new TableCellBorders(Rule<BottomBorder>()));
+            }
+            row.Append(new TableCell(properties, paragraph));
+        }
+        return row;
+    }
+
+    private static T Measure<T>(int width) where T : TableWidthType, new() =>
+        new() { Width = $"{width}", Type = TableWidthUnitValues.Dxa };
+
+    private static TableRow WriteRow(string[] cells, int[] widths) => new(cells.Zip(widths, (text, width) =>
+        new TableCell(new TableCellProperties(Measure<TableCellWidth>(width)), WriteParagraph(text))));
+
+    // Sizes are in half points.
+    private static Styles DefineStyles()
+    {
+        var usual = new DocDefaults(
+            new RunPropertiesDefault(new RunPropertiesBaseStyle(
+                new RunFonts { Ascii = "Calibri", HighAnsi = "Calibri" }, new FontSize { Val = "21" })),
+            new ParagraphPropertiesDefault(new ParagraphPropertiesBaseStyle(
+                new SpacingBetweenLines { Before = "50", After = "50" })));
+        var cells = new Style(new StyleName { Val = "Table Text" }, new StyleRunProperties(new FontSize { Val = "17" }))
+        {
+            Type = StyleValues.Paragraph,
+            StyleId = CellStyle,
+        };
+        return new Styles(usual, DefineHeading(TitleStyle, "Title", size: 36),
+            DefineHeading(HeadingStyle, "heading 1", size: 26), DefineHeading(CaptionStyle, "caption", size: 20),
+            cells);
+    }
+
+    private static Style DefineHeading(string id, string name, int size) => new(
+        new StyleName { Val = name },
+        new StyleParagraphProperties(new KeepNext(), new SpacingBetweenLines { Before = "300", After = "100" }),
+        new StyleRunProperties(new Bold(), new FontSize { Val = $"{size}" }))
+    {
+        Type = StyleValues.Paragraph,
+        StyleId = id,
+    };
+}

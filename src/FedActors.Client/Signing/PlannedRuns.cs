@@ -1,0 +1,44 @@
+using FedActors.Client.Connection;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+
+namespace FedActors.Client.Signing;
+
+/// <summary>A job runs only once. So a planned job gets the name of its next run when its last run no longer answers
+/// the study's question.</summary>
+internal static class PlannedRuns
+{
+    /// <summary>The job under the name of its current run. A job that is not planned keeps its name.</summary>
+    public static CompiledJob Choose(CompiledJob job, StudyDetails study, ProgressLog progress)
+    {
+        if (!study.Signed.Plan.Jobs.Any(planned => planned.Hash == job.Hash))
+            return job;
+        var last = study.Jobs.Where(known => FindRun(known).Job == job.Terms.Name)
+            .MaxBy(known => FindRun(known).Number);
+        if (last is null)
+            return job;
+        var run = FindRun(last);
+        if (ExplainNewRun(job.Rename(run.Name), last, study) is not { } reason)
+            return job.Rename(run.Name);
+        var next = run with { Number = run.Number + 1 };
+        progress.Note($"Job {last.Name} is outdated: {reason}. The job runs again, as {next.Name}.");
+        return job.Rename(next.Name);
+    }
+
+    private static JobRun FindRun(JobStatus job) => JobRun.Parse(job.Name[(job.Study.Length + 1)..]);
+
+    // Only a person may spend budget a second time, or choose the model that a new run starts from.
+    private static string? ExplainNewRun(CompiledJob job, JobStatus last, StudyDetails study)
+    {
+        if (last.PlanHash != $"{job.Hash}")
+            return "an amendment has changed it";
+        var hasSpent = last.IsDone && JobContext.Read(job).HasNoise;
+        if (hasSpent || job.Terms.StartFrom is not null)
+            return null;
+        if (study.ListRenewals(last.Name) is [_, ..] renewals)
+            return $"{string.Join(", ", renewals)} replaced its data";
+        var hasOtherHospitals = study.FindVersion(last)?.Hospitals.SequenceEqual(study.Signed.Plan.Hospitals) == false;
+        return hasOtherHospitals ? "an amendment has changed the hospitals" : null;
+    }
+}

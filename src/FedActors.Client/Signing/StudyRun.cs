@@ -1,0 +1,79 @@
+using FedActors.Client.Connection;
+using FedActors.Client.Results;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Papers;
+
+namespace FedActors.Client.Signing;
+
+/// <summary>How a planned job has ended. It has either a result or a fault.</summary>
+/// <param name="Job">Its name in the study.</param>
+public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result, Fault? Fault)
+{
+    /// <summary>Writes the report of a whole study, with its failed jobs.</summary>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public static void Report(
+        StudyPlan study, IEnumerable<PlannedOutcome> outcomes, string folder, ProgressLog progress)
+    {
+        var chapters = outcomes.Select(one => new Chapter(
+            one.Job, one.Result, one.Fault is null ? new ResultFolder(one.Folder).ReadOutdated() : $"{one.Fault}"));
+        var title = study.Title.Length > 0 ? study.Title : study.Name;
+        new ResultFolder(folder).WriteStudy(new StudyPaper(title, study.Purpose, chapters));
+        progress.Say($"The study's report is {Path.Combine(folder, ResultFolder.StudyPage)}. "
+            + $"{ResultFolder.StudyDocument} beside it has the tables and the methods.");
+    }
+}
+
+/// <summary>Runs all planned jobs of a study. The hub keeps the jobs, so a second call continues the first.</summary>
+public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
+{
+    private readonly Researcher _researcher = new(hub, progress);
+
+    /// <summary>Submits all jobs, and writes each result into a folder with the job's name. A job that fails does not
+    /// stop the others.</summary>
+    /// <exception cref="FaultException">The study is unknown or plans no job, or the hub is away.</exception>
+    public async Task<List<PlannedOutcome>> RunAsync(string name, string folder, CancellationToken cancel)
+    {
+        var study = await _researcher.FetchStudyAsync(name, cancel);
+        var planned = study.Signed.Plan.Jobs;
+        if (planned.IsEmpty)
+            throw new FaultException(new Fault(JobFaults.UnknownJob, "The study plans no job.", name,
+                "Run your jobs with 'fedactors job run', or plan them with 'fedactors study amend'."));
+        var submissions = new List<Task<string>>();
+        foreach (var job in planned)
+        {
+            submissions.Add(SubmitAsync(job));
+            await ((Task)submissions[^1]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        var outcomes = new List<PlannedOutcome>();
+        foreach (var (job, submission) in planned.Zip(submissions))
+            outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancel));
+        PlannedOutcome.Report(study.Signed.Plan, outcomes, folder, progress);
+        return outcomes;
+
+        async Task<string> SubmitAsync(CompiledJob job) =>
+            (await _researcher.SubmitPlannedAsync(study, job, cancel)).Job;
+    }
+
+    private async Task<PlannedOutcome> FinishAsync(
+        string job, Task<string> submission, string parent, CancellationToken cancel)
+    {
+        var folder = Path.Combine(parent, job);
+        try
+        {
+            var name = await submission;
+            progress.Detail($"Waiting for job {name}.");
+            await _researcher.AwaitEndAsync(name, cancel);
+            var result = await ResultExport.ExportAsync(hub, name, folder, progress, cancel);
+            return new PlannedOutcome(job, folder, result, Fault: null);
+        }
+        catch (FaultException e) when (e.ExitCode is not ExitCode.CannotConnect)
+        {
+            if (Directory.Exists(folder))
+                new ResultFolder(folder)
+                    .MarkOutdated($"These files are of an earlier run. The last one failed. {e.Faults[0]}");
+            return new PlannedOutcome(job, folder, Result: null, e.Faults[0]);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//  The privacy budget of one job
+//      The budget is cut into equal parts. Each sum takes whole parts, and a sum with more parts has less noise. The
+//      ledger grants all parts before the first sum, and charges each sum with its parts.
+//  Proof:    NoiseBudget.md
+
+using System.Runtime.CompilerServices;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Core.Noise;
+
+/// <summary>All that a job with noise may release. Equal budgets have equal values.</summary>
+/// <param name="Privacy">The job's guarantee. It has no faults.</param>
+public sealed record NoiseBudget(PrivacyPlan Privacy)
+{
+    // The calibration takes milliseconds. A field would survive a copy by 'with'.
+    private static readonly ConditionalWeakTable<NoiseBudget, PrivacyTerms> Calibrated = [];
+
+    /// <summary>The parts that the job's sums may take if no attempt fails.</summary>
+    public int Parts { get; init; } = 1;
+
+    /// <summary>The most parts that one sum takes.</summary>
+    public int DearestSum { get; init; } = 1;
+
+    /// <summary>One part pays for this many sums at the job's sampling rate.</summary>
+    public long SumsPerPart { get; init; } = 1;
+
+    /// <summary>The parts that pay for failed attempts. Unless the job wants none, they suffice to repeat any one sum.
+    /// </summary>
+    public long Reserve => Privacy.Spare == 0 ? 0 : Math.Max(DearestSum, (long)Math.Ceiling(Parts * Privacy.Spare));
+
+    /// <summary>The most parts that a ledger charges.</summary>
+    public long Releases => Parts + Reserve;
+
+    /// <summary>What a ledger grants.</summary>
+    /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon.</exception>
+    public PrivacyTerms Terms => Calibrated.GetValue(this, budget => budget.Calibrate());
+
+    /// <summary>The noise multiplier of one part. If the job gives epsilon, this is the smallest multiplier for which
+    /// <see cref="RdpAccountant"/> stays within it.</summary>
+    /// <inheritdoc cref="Terms" path="/exception"/>
+    public double Multiplier => ((DpEvent.SampledGaussian)Terms.Release).NoiseMultiplier;
+
+    /// <summary>Epsilon at the job's delta after this many charged parts, by the enforced accountant.</summary>
+    public double ComputeEpsilon(long parts)
+    {
+        if (parts == 0)
+            return 0;
+        var charged = Terms.Release with { Steps = SumsPerPart * Math.Min(parts, Releases) };
+        return RdpAccountant.Integer.Compose(charged).Spent(Privacy.Delta).Epsilon;
+    }
+
+    private PrivacyTerms Calibrate()
+    {
+        var multiplier = Privacy.NoiseMultiplier ?? FindLeastMultiplier(Privacy.Epsilon!.Value);
+        var part = new DpEvent.SampledGaussian(Privacy.SamplingRate, multiplier, SumsPerPart);
+        return PrivacyTerms.Of(part, Releases, Privacy.Delta);
+    }
+
+    private double FindLeastMultiplier(double epsilon)
+    {
+        var sums = Math.Min(PrivacyRange.MostSteps, Releases * SumsPerPart);
+        var least = Calibration.Noise(RdpAccountant.Integer, epsilon, Privacy.Delta, Privacy.SamplingRate, sums);
+        return least.NoiseMultiplier;
+    }
+}

@@ -1,0 +1,117 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using FedActors.Analyses.Faults;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Data.Queries;
+
+/// <summary>A data frame of Python or R. It takes the place of a query, so nothing about its types is guessed.
+/// </summary>
+/// <param name="Columns">All have the same number of rows.</param>
+public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
+{
+    private const string Where = "the data frame";
+
+    /// <summary>A source that presents these rows.</summary>
+    public PatientSource ToSource() => new(Query: "", Where)
+    {
+        Frame = this,
+        Folders = [Environment.CurrentDirectory],
+        MayQuote = true,
+    };
+
+    /// <exception cref="FaultException">The frame is empty, repeats a name, or has an infinite number.</exception>
+    public Table ToTable()
+    {
+        if (Columns is not [{ Cells.Length: > 0 } first, ..])
+            throw Refuse(
+                AnalysisFaults.EmptyHospital, "The data frame has no patient.", "Check how you selected them.");
+        if (Columns.CountBy(column => column.Name, StringComparer.OrdinalIgnoreCase).Where(name => name.Value > 1)
+            .ToList() is [var twin, ..])
+            throw Refuse(InputFaults.DuplicateName, $"Two columns are named '{twin.Key}'.",
+                "Rename one of them. Upper and lower case do not matter.");
+        if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
+            throw Refuse(InputFaults.WrongType, "The columns differ in their length.", "Give one cell for each row.");
+        return new Table([.. Columns.Select(Convert)], first.Cells.Length / sizeof(double));
+    }
+
+    /// <summary>A drafted dictionary, with the order of the frame's categories, and with its labels and units.
+    /// </summary>
+    public DataDictionary Complete(DataDictionary draft)
+    {
+        var columns = Columns.ToDictionary(column => column.Name);
+        return new DataDictionary(draft.Entries.Select(entry => Complete(entry, columns[entry.Name])));
+    }
+
+    /// <summary>Covers every cell, name and label.</summary>
+    public Digest Hash()
+    {
+        using var writer = new CanonicalWriter("FA/frame/v1");
+        foreach (var column in Columns)
+        {
+            writer.Text(column.Name).Text(column.Label).Text(column.Unit).Int32(column.Values?.Length ?? -1);
+            foreach (var value in column.Values ?? [])
+                writer.Text(value);
+            // R and NumPy have several bit patterns for a missing value.
+            var cells = Array.ConvertAll(column.ListCells(), cell => double.IsNaN(cell) ? double.NaN : cell);
+            writer.Digest(Digest.Of(MemoryMarshal.AsBytes(cells.AsSpan())));
+        }
+        return writer.Hash();
+    }
+
+    private static DeclaredColumn Complete(DeclaredColumn entry, FrameColumn column)
+    {
+        if (column.ListWords() is [_, ..] values && entry.Type != ColumnType.File)
+            entry = new DeclaredColumn(entry.Name, ColumnType.Category) { Values = values };
+        return entry with { Label = column.Label, Unit = entry.Type == ColumnType.Number ? column.Unit : "" };
+    }
+
+    private static Column Convert(FrameColumn column)
+    {
+        var cells = column.ListCells();
+        if (Array.Exists(cells, double.IsInfinity))
+            throw Refuse(AnalysisFaults.ValueNotAllowed, $"'{column.Name}' has an infinite value.",
+                "Correct the value, make it missing, or leave the column out.");
+        if (column.Values is { } values)
+            return ListWords(column.Name, cells.Select(place => double.IsNaN(place) ? null : values[(int)place]));
+        var numbers = new Column(column.Name, cells);
+        return PatientRoles.IsName(column.Name)
+            ? ListWords(column.Name, Enumerable.Range(0, cells.Length).Select(numbers.Text))
+            : numbers;
+    }
+
+    // As in a file, an empty text is a missing value.
+    private static Column ListWords(string name, IEnumerable<string?> texts)
+    {
+        var words = new OrderedDictionary<string, int>();
+        int[] codes = [.. texts.Select(Encode)];
+        return new Column(name, codes, [.. words.Keys]);
+
+        int Encode(string? text)
+        {
+            if (string.IsNullOrEmpty(text))
+                return -1;
+            words.TryAdd(text, words.Count);
+            return words[text];
+        }
+    }
+
+    private static FaultException Refuse(FaultNumber number, string what, string fix) =>
+        new(new Fault(number, what, Where, fix));
+}
+
+/// <summary>One column of a <see cref="DataFrame"/>.</summary>
+/// <param name="Cells">One little-endian double for each row. NaN is a missing value. With <paramref name="Values"/>,
+/// a cell is the place of its value, from 0.</param>
+/// <param name="Values">The values of a category, in their order; null for numbers. True and false are 1 and 0.</param>
+public sealed record FrameColumn(
+    string Name, byte[] Cells, ImmutableArray<string>? Values = null, string Label = "", string Unit = "")
+{
+    internal double[] ListCells() => MemoryMarshal.Cast<byte, double>(Cells).ToArray();
+
+    internal ImmutableArray<string> ListWords() => [.. (Values ?? []).Where(value => value.Length > 0).Distinct()];
+}

@@ -1,0 +1,109 @@
+using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>
+/// Where a job stands in an approved study. It must fit two versions: the one in force, because the officer has
+/// approved only that, and the newest, because a removal counts at once. The version that the job names decides nothing
+/// but its hospitals. So nobody gains by naming an old one.
+/// </summary>
+/// <param name="roster">Null if the members are unknown. Then no other hospital's renewal counts.</param>
+public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry entry, Roster? roster)
+{
+    private readonly StudyJob _job = study.Read(entry, reader);
+
+    /// <summary>Whether the job runs as a planned one.</summary>
+    public bool IsPlanned => IsPlannedIn(study.Signed) && IsPlannedIn(study.Newest);
+
+    /// <summary>Whether the job takes one of the study's exploring jobs when it begins.</summary>
+    public bool UsesAllowance => entry.Decision is null && !_job.HasNoise && !IsPlanned;
+
+    /// <summary>How often the hospitals have renewed their snapshots, as far as this hospital has proof.</summary>
+    public long Renewals
+    {
+        get
+        {
+            var others = entry.Signed.Snapshots.Where(one => one.Hospital != study.Hospital)
+                .DistinctBy(one => one.Hospital);
+            var proven = others.Where(one => roster is not null && one.IsGenuine(roster, Version));
+            return proven.Select(one => one.Name.Number).Append(study.Snapshot.Number).Sum(number => number - 1L);
+        }
+    }
+
+    /// <summary>Whether the officer's decision about the waiting amendment also decides this job.</summary>
+    public bool AwaitsAmendment => study.Amendment is { } next && FindExcess(next) is null
+        && (entry.Decision is not null || FindObjection(next) is null) && (!_job.HasNoise || CanPay(next));
+
+    private SignedStudy Version => study.FindVersion(entry.Signed.Study)!;
+
+    /// <summary>Why no officer can approve the job; null if one could.</summary>
+    public Fault? FindExcess() => FindExcess(study.Newest, isApproved: false) ?? FindExcess(study.Signed);
+
+    /// <summary>Why the job needs a decision, in sentences; null if it needs none.</summary>
+    public string? FindObjection() =>
+        entry is { Begun: null, Decision: null } ? FindObjection(study.Newest) ?? FindObjection(study.Signed) : null;
+
+    /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
+    /// </summary>
+    public bool FitsBudget() =>
+        entry.Begun is not null || !_job.HasNoise || CanPay(study.Signed) && CanPay(study.Newest);
+
+    // A job that has begun keeps its hospitals when an amendment adds one.
+    private Fault? FindExcess(SignedStudy version, bool isApproved = true)
+    {
+        var plan = version.Plan;
+        if (!plan.People.Contains(entry.Signed.Author))
+            return new Fault(
+                JobFaults.NotInStudy, $"Version {plan.Version} of the study does not name {entry.Signed.Author}.",
+                "", "Ask one of its people.");
+        var hospitals = Version.Plan.Hospitals;
+        var needsAll = isApproved && entry.Begun is null;
+        if (hospitals.Except(plan.Hospitals).Any() || needsAll && hospitals.Length < plan.Hospitals.Length)
+            return new Fault(JobFaults.JobBeyondStudy,
+                $"Version {plan.Version} of the study has other hospitals than the job, which needs a new name.", "",
+                "Submit it when the officers have approved the newest version.");
+        return StudyReader.FindExcess(plan, _job, "job");
+    }
+
+    private string? FindObjection(SignedStudy version)
+    {
+        if (_job.HasNoise || IsPlannedIn(version))
+            return null;
+        var plan = version.Plan;
+        if (new Vocabulary(plan, ListPlanned(version)).FindExcess(_job) is { } excess)
+            return $"The job needs an amendment for {excess}.";
+        if (study.Approval!.StopsExploring && version == study.Signed)
+            return "This hospital has renewed its snapshot. Exploring waits until its data officer allows it again.";
+        return study.CountExplored() < plan.Explore.Jobs
+            ? null
+            : $"The job needs an amendment, because the study has used the {plan.Explore.Jobs} jobs of explore.";
+    }
+
+    private IEnumerable<StudyJob> ListPlanned(SignedStudy version) => reader.ReadPlanned(version).Known
+        .Where(job => !study.Approval!.UnknownJobs.Contains(job.Job.ShortName));
+
+    // A planned job runs once on the same data. A renewal or another set of hospitals gives it other data.
+    private bool IsPlannedIn(SignedStudy version)
+    {
+        var first = entry.Signed.Job.FirstRun.Hash;
+        if (!ListPlanned(version).Any(planned => planned.Run.Hash == first))
+            return false;
+        var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
+            .Where(other => other.Signed.Job.FirstRun.Hash == first && HasSameHospitals(other)).ToList();
+        return entry.Begun?.IsPlanned ?? runs.TrueForAll(run => run.Begun!.Renewals < Renewals);
+    }
+
+    private bool HasSameHospitals(JobEntry other) =>
+        study.FindVersion(other.Signed.Study)!.Plan.Hospitals.SequenceEqual(Version.Plan.Hospitals);
+
+    // A job that has run counts even if an amendment has removed it.
+    private bool CanPay(SignedStudy version)
+    {
+        var planned = reader.ReadPlanned(version);
+        var others = study.ListNoisyJobs(reader).Append(_job).Where(job => !planned.Contains(job)).ToList();
+        return others.Count == 0 || StudyReader.CanPay(version.Plan, planned.Known, others);
+    }
+}

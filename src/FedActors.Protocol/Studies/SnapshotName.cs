@@ -1,0 +1,37 @@
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>The public name of one hospital's data in a study. It tells nothing about patients.</summary>
+/// <param name="Number">From 1. It grows only when the patients or their values change.</param>
+/// <param name="Taken">In UTC.</param>
+public sealed record SnapshotName(int Number, DateOnly Taken)
+{
+    /// <summary>For a simulation.</summary>
+    public static SnapshotName None { get; } = new(0, default);
+
+    public CanonicalWriter WriteTo(CanonicalWriter writer) => writer.Int32(Number).Int32(Taken.DayNumber);
+
+    public override string ToString() => $"snapshot {Number} of {Taken:yyyy-MM-dd}";
+}
+
+/// <summary>A hospital's word that a study has this snapshot. It shows the other hospitals that a planned job may run
+/// once more.</summary>
+public sealed record SignedSnapshot(HospitalId Hospital, SnapshotName Name)
+{
+    public Signature Signature { get; init; }
+
+    /// <param name="study">Any version.</param>
+    public SignedSnapshot SignedBy(SiteKey key, SignedStudy study) =>
+        this with { Signature = key.Sign(Describe(study)) };
+
+    /// <inheritdoc cref="SignedBy" path="/param"/>
+    public bool IsGenuine(Roster roster, SignedStudy study) => study.Plan.Hospitals.Contains(Hospital)
+        && roster.KeyOf(Hospital)?.Verifies(Describe(study), Signature) == true;
+
+    private Digest Describe(SignedStudy study) =>
+        Name.WriteTo(
+            new CanonicalWriter("FA/snapshot/v1").Digest(study.Federation).Text(study.Plan.Name).Hospital(Hospital))
+            .Seal();
+}

@@ -1,0 +1,76 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>The rules for amendments. The hub and each hospital apply them to the versions that they know.</summary>
+public static class StudyVersions
+{
+    /// <summary>The most versions of one study. A retraction can always follow.</summary>
+    public const int Most = 100;
+
+    /// <summary>Why this version cannot follow; null if it can.</summary>
+    /// <param name="known">At least one, oldest first.</param>
+    public static Fault? Check(IReadOnlyList<SignedStudy> known, SignedStudy next, DateTimeOffset now)
+    {
+        var last = known[^1].Plan;
+        var plan = next.Plan;
+        if (plan.Version <= last.Version)
+            return new Fault(
+                JobFaults.StudyNameTaken, $"There is a study '{last.Name}' already, in version {last.Version}.",
+                "study.name", "To change your own study, run 'fedactors study amend'. Else choose another name.");
+        if (!last.People.Contains(next.Author))
+            return new Fault(JobFaults.NotInStudy, $"The study does not name {next.Author}.", "study.people",
+                "Only one of its people can change it.");
+        if (last.HasEnded(now))
+            return new Fault(StudyFaults.StudyEnded, last.DescribeEnd(), "study.name", "Propose a new study.");
+        if (plan.IsRetracted)
+            return null;
+        if (plan.Dataset != last.Dataset)
+            return Refuse("dataset", "An amendment cannot change the dataset.", "Propose a new study.");
+        if (known.Count >= Most)
+            return Refuse("name", $"The study has {Most} versions already.", "Propose a new study.");
+        if (FindDoubleName([.. known.Select(version => version.Plan), plan]) is { } name)
+            return Refuse("variables", PeerText.Safe($"'{name}' would be both a column and a variable of the study."),
+                "A name keeps its meaning in all versions. Give the variable another name.");
+        return FindRedefinition(known, plan, "variables", one => one.Variables)
+            ?? FindRedefinition(known, plan, "populations", one => one.Populations);
+    }
+
+    /// <summary>Whether a version allows nothing that an earlier one does not. Its hospitals are not compared.
+    /// </summary>
+    public static bool IsNarrower(StudyPlan plan, StudyPlan before)
+    {
+        var hasSameWords = plan.Title == before.Title && plan.Purpose == before.Purpose && plan.Ethics == before.Ethics
+            && plan.Legal == before.Legal;
+        var hasNoNewData = plan.Dataset == before.Dataset && plan.Columns.All(before.Covers)
+            && IsSubset(plan.Variables, before.Variables) && IsSubset(plan.Populations, before.Populations);
+        var hasNoNewJobs = IsSubset(plan.Jobs.Select(job => job.Hash), before.Jobs.Select(job => job.Hash))
+            && IsSubset(plan.Explore.Analyses, before.Explore.Analyses) && plan.Explore.Jobs <= before.Explore.Jobs;
+        var hasNoMoreBudget = plan.Budget is not { } budget
+            || budget.Epsilon <= before.Budget?.Epsilon && budget.Delta <= before.Budget?.Delta;
+        return hasSameWords && hasNoNewData && hasNoNewJobs && hasNoMoreBudget && plan.Ends <= before.Ends
+            && IsSubset(plan.People, before.People);
+    }
+
+    private static bool IsSubset<T>(IEnumerable<T> items, IEnumerable<T> others) => !items.Except(others).Any();
+
+    // Else a definition that reads this name would change its meaning.
+    private static string? FindDoubleName(StudyPlan[] versions) => versions.SelectMany(plan => plan.Columns)
+        .Intersect(
+            versions.SelectMany(plan => plan.Variables).Select(one => one.Name), StringComparer.OrdinalIgnoreCase)
+        .FirstOrDefault();
+
+    // A name that was removed keeps its meaning too, because earlier results use it.
+    private static Fault? FindRedefinition(
+        IEnumerable<SignedStudy> known, StudyPlan plan, string key, Func<StudyPlan, IEnumerable<Definition>> list)
+    {
+        var earlier = known.SelectMany(version => list(version.Plan)).Distinct().ToList();
+        if (list(plan).FirstOrDefault(one => one.Contradicts(earlier)) is not { Name: var name })
+            return null;
+        return Refuse(PeerText.Safe($"{key}.{name}"), PeerText.Safe($"An earlier version defines '{name}' otherwise."),
+            "A name keeps its definition and its label. Give the new definition another name.");
+    }
+
+    private static Fault Refuse(string key, string what, string fix) =>
+        new(StudyFaults.AmendmentImpossible, what, $"study.{key}", fix);
+}

@@ -1,0 +1,67 @@
+using FedActors.Analyses.Numerics;
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>Rounds an estimate and its interval for readers.</summary>
+internal static class EffectText
+{
+    /// <summary>The head of a column of <see cref="Write(JobResult, JobResult.Term)"/>.</summary>
+    public static string Name(JobResult result) => $"{ResultText.Capital(result.Ratio ?? "estimate")} (95 % CI)";
+
+    /// <summary>On the scale of the terms, or as a ratio if the result has ratios.</summary>
+    public static string Write(JobResult result, JobResult.Term term) =>
+        Write(result, term.Estimate ?? double.NaN, term.Low ?? double.NaN, term.High ?? double.NaN);
+
+    /// <inheritdoc cref="Write(JobResult, JobResult.Term)"/>
+    public static string Write(JobResult result, double estimate, double low, double high) => result.Ratio is null
+        ? ResultText.WithInterval(estimate, new Interval(low, high), value => ResultText.Estimate(value, high - low))
+        : ResultText.WithInterval(
+            Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
+
+    /// <summary>A mean or a difference.</summary>
+    /// <param name="factor">100 for percent.</param>
+    public static string WriteMean(JobResult.Term effect, double factor)
+    {
+        var interval = new Interval(effect.Low ?? double.NaN, effect.High ?? double.NaN);
+        var width = factor * (interval.High - interval.Low);
+        return ResultText.WithInterval(
+            effect.Estimate ?? double.NaN, interval, value => ResultText.Estimate(factor * value, width));
+    }
+
+    /// <summary>From a logarithm. Fieller's interval can lack an end.</summary>
+    public static string WriteRatio(JobResult.Term effect)
+    {
+        if (effect.P is null)
+            return ResultText.None;
+        var width = effect.High - effect.Low ?? 1;
+        return $"{Write(effect.Estimate, ResultText.None)} ({Write(effect.Low, "0")} to {Write(effect.High, "∞")})";
+
+        string Write(double? log, string none) => log is { } known ? WriteRatio(Math.Exp(known), width) : none;
+    }
+
+    /// <summary>The number needed to treat, rounded up. If the difference can be 0, its interval passes through
+    /// infinity (Altman, BMJ 1998;317:1309).</summary>
+    public static string WriteNeeded(JobResult.Term difference)
+    {
+        if (difference is not { Estimate: { } value and not 0, Low: { } low, High: { } high })
+            return ResultText.None;
+        var (near, far) = value > 0 ? (high, low) : (low, high);
+        var other = far * value > 0 ? Invert(far) : $"∞ to {Invert(far)} for one {NameSide(far)}";
+        return $"{Invert(value)} for one event {NameSide(value)} ({Invert(near)} to {other})";
+
+        static string Invert(double risk) => ResultText.Count(Math.Ceiling(1 / Math.Abs(risk) - 1e-9));
+        static string NameSide(double risk) => risk > 0 ? "more" : "fewer";
+    }
+
+    // Three digits, or two decimals below 1. A narrow interval, as for one year or one mmHg, needs more.
+    private static string WriteRatio(double ratio, double width)
+    {
+        if (ratio is not (> 1e-4 and < 1e4))
+            return ResultText.Short(ratio);
+        var usual = ratio < 0.1 ? 1 - Math.Floor(Math.Log10(ratio)) : 2 - Math.Max(0, Math.Floor(Math.Log10(ratio)));
+        var needed = width > 1e-9 ? Math.Ceiling(-Math.Log10(ratio * width / 4)) : 0;
+        return ResultText.Fixed(ratio, (int)Math.Max(0, Math.Max(usual, needed)));
+    }
+}

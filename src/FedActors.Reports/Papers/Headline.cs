@@ -1,0 +1,77 @@
+using FedActors.Analyses.Describe;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Scoring;
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>States the main figure of a result in one sentence. It claims no cause and no significance.</summary>
+public static class Headline
+{
+    // More groups do not fit into a sentence.
+    private const int MostGroups = 4;
+
+    /// <summary>Null if the result has no such figure.</summary>
+    public static string? Write(JobResult result)
+    {
+        if (result.Formula is null)
+            return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
+        var figure = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);
+        var outcome = result.FindRole(ResultRoles.Outcome);
+        return figure is null ? null : $"{ResultText.Capital(outcome)}. {figure}.".TrimStart('.', ' ');
+    }
+
+    /// <summary>Who is in the result, as a sentence.</summary>
+    public static string CountPatients(JobResult result)
+    {
+        // In a description, the events are only its second group.
+        var hasOutcome = result.Analysis != DescribeKind.Key && result.Patients?.Events >= 0;
+        var outcome = result.FindCurve("incidence") is null ? "the outcome" : "an event of any cause";
+        var events = hasOutcome ? $", {ResultText.Count(result.Patients!.Events)} with {outcome}" : "";
+        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}{events}.";
+    }
+
+    /// <summary>Whom the job's filter selects, as a sentence; empty without a filter.</summary>
+    public static string NamePopulation(JobResult result) =>
+        result.FindRole(ResultRoles.Population) is { Length: > 0 } label ? $"Population: {label}."
+        : result.Where is { } filter ? $"Only patients with {filter}." : "";
+
+    /// <summary>Puts a unit and "95 % CI" into the cell of a table.</summary>
+    internal static string Spell(string cell, string unit = "") => cell.Replace(" (", $"{unit} (95 % CI ");
+
+    private static string? SummariseTerms(JobResult result)
+    {
+        var isInInteraction = result.FindRole(ResultRoles.InteractingLead).Length > 0;
+        var name = result.FindRole(isInInteraction ? ResultRoles.InteractingLead : ResultRoles.Lead);
+        if (result.Terms.FirstOrDefault(term => term.Name == name) is not { Low: not null } first)
+            return null;
+        var condition = isInInteraction ? ", where the terms that interact with it are 0 or at their reference" : "";
+        return $"{ResultText.Capital(result.Ratio ?? "coefficient")} {Spell(EffectText.Write(result, first))} for "
+            + $"“{result.Label(first.Name)}”{condition}";
+    }
+
+    // At the last time that all curves of the first cause reach.
+    private static string? SummariseCurves(JobResult result)
+    {
+        var all = result.Curves.Where(curve => curve.Group is not null).ToList();
+        var curves =
+            all.FindAll(curve => curve.Group!.Split("; ").Skip(1).SequenceEqual(all[0].Group!.Split("; ").Skip(1)));
+        var test = result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && all.Count == curves.Count
+            ? $"Log-rank p {(p < 0.001 ? "" : "= ")}{ResultText.Chance(p)}"
+            : null;
+        if (curves.Count is 0 or > MostGroups)
+            return test;
+        var last = curves.Min(curve => curve.Points.Length) - 1;
+        var shares =
+            curves.Select(curve => $"{ResultText.Percent(curve.Points[last][1])} ({result.NameParts(curve.Group!)})");
+        var time = result.NameTime(ResultText.Short(curves[0].Points[last][0], 6));
+        var sentence = $"{(curves[0].Name == "survival" ? "Free of it" : "Cumulative incidence")} at {time}: "
+            + $"{string.Join(" vs ", shares)}";
+        return test is null ? sentence : $"{sentence}. {test}";
+    }
+
+    private static string? SummariseMetrics(Metrics metrics) => metrics.ListLeading().Select(metric =>
+        $"{MetricInfo.Of(metric).Name} {Spell(PaperTables.WriteMetric(metrics, metric))}.").FirstOrDefault();
+}

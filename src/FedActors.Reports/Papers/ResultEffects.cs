@@ -1,0 +1,182 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Formulas;
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>One row of the subgroups' table and figure.</summary>
+/// <param name="Effect">Null for the heading of a subgroup.</param>
+/// <param name="Arms">Such as "49/407", for the treated and then for the reference.</param>
+/// <param name="Interaction">The p-value, in a heading.</param>
+internal sealed record SubgroupRow(string Label, JobResult.Term? Effect, string[] Arms, string Interaction = "");
+
+/// <summary>Sorts the <see cref="JobResult.Effects"/> into those of arms, subgroups and contrasts, and words them.
+/// </summary>
+internal sealed class ResultEffects
+{
+    private readonly JobResult _result;
+    private readonly ResultTable? _subgroups;
+    private readonly Dictionary<string, JobResult.Term> _byName;
+
+    public ResultEffects(JobResult result)
+    {
+        _result = result;
+        _subgroups = result.FindTable("subgroups");
+        _byName = (result.Effects ?? []).DistinctBy(effect => effect.Name).ToDictionary(effect => effect.Name);
+        var ofSubgroups = (_subgroups?.Rows ?? []).Select(row => row.Labels[0]).ToHashSet();
+        var others = (result.Effects ?? []).Where(effect => !ofSubgroups.Contains(effect.Name)).ToList();
+        OfArms = others.FindAll(effect => effect.Name.Contains(':'));
+        Contrasts = [.. others.Except(OfArms)];
+    }
+
+    public List<JobResult.Term> OfArms { get; }
+
+    public List<JobResult.Term> Contrasts { get; }
+
+    public string Treatment => _result.FindRole(ResultRoles.Treatment);
+
+    /// <summary>What the mean of an arm is called.</summary>
+    public string Mean => IsRisk ? "risk" : Horizon.Length > 0 ? "restricted mean" : "mean";
+
+    /// <summary>The heads of <see cref="SubgroupRow.Arms"/>.</summary>
+    public string[] SubgroupArms =>
+        [.. ((int[])[2, 4]).Select(column => NameArm(_subgroups!.Columns[column].Split(':', 2)[1]))];
+
+    /// <summary>What the cells of <see cref="SubgroupRow.Arms"/> count.</summary>
+    public string SubgroupCounts => double.IsNaN(_subgroups!.Rows[0].Values[1]) ? "patients" : "events/patients";
+
+    private bool IsRisk => _result.FindRole(ResultRoles.Family) == ResultRoles.Risk;
+
+    private string Horizon => _result.FindRole(ResultRoles.Horizon);
+
+    private string Reference => OfArms[0].Name.Split(':', 2)[1];
+
+    /// <summary>An effect of an arm in words. Any other figure gets its label.</summary>
+    public string Name(string figure)
+    {
+        if (!OfArms.Exists(effect => effect.Name == figure))
+            return _result.NameParts(figure);
+        var (kind, level) = (figure.Split(':', 2)[0], figure.Split(':', 2)[1]);
+        var versus = $"{NameArm(level)} vs {_result.NameArm(Reference)}";
+        return (kind, IsRisk) switch
+        {
+            ("mean", true) => $"Risk, % ({NameArm(level)})",
+            ("mean", false) => $"{ResultText.Capital(Mean)} ({NameArm(level)})",
+            ("difference", true) => $"Risk difference, percentage points ({versus})",
+            ("difference", false) => $"Difference ({versus})",
+            (_, true) => $"Risk ratio ({versus})",
+            _ => $"Ratio of means ({versus})",
+        };
+    }
+
+    /// <summary>Null if the job has no effects of arms.</summary>
+    public TextTable? TabulateArms()
+    {
+        if (OfArms.Count == 0)
+            return null;
+        var rows = OfArms.ConvertAll(
+            string[] (effect) => [Name(effect.Name), WriteCell(effect), effect.P is { } p ? ResultText.Chance(p) : ""]);
+        if (IsRisk)
+            rows.AddRange(ListDifferences().Select(string[] (one) =>
+                [$"Number needed to treat ({NameArm(one.Level)})", EffectText.WriteNeeded(one.Effect), ""]));
+        var outcome = _result.FindRole(ResultRoles.Outcome);
+        var title = Horizon.Length > 0
+            ? $"Restricted mean time without “{outcome}”, up to {_result.NameTime(Horizon)}"
+            : $"Absolute effects on “{outcome}”";
+        var unit = _result.FindRole(ResultRoles.TimeUnit) is { Length: > 0 } time ? $", {time}" : "";
+        var isAdjusted = _result.ListSlopes().Count() > ListDifferences().Count();
+        return new TextTable("effects-table", title, ["Measure", $"Estimate{unit} (95 % CI)", "p"], [.. rows])
+        {
+            Note = (isAdjusted ? "Standardised to the other characteristics of all analysed patients. " : "")
+                + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise. ")
+                + (Horizon.Length > 0
+                    ? "Averages of the hospitals’ own means, so they can differ from a pooled curve. "
+                    : "")
+                + "CI: confidence interval.",
+        };
+    }
+
+    /// <summary>Null if the job has none.</summary>
+    public TextTable? TabulateContrasts() => Contrasts.Count == 0
+        ? null
+        : new TextTable("contrasts-table", "Contrasts", ["Contrast", EffectText.Name(_result), "p"],
+            [.. Contrasts.Select(
+                string[] (one) => [one.Name, EffectText.Write(_result, one), ResultText.PValue(one.P)])]);
+
+    /// <summary>Null if the job has none.</summary>
+    public TextTable? TabulateSubgroups()
+    {
+        if (_subgroups is null)
+            return null;
+        var rows = ListSubgroups().Select(string[] (row) =>
+            [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction]);
+        ImmutableArray<string> head = ["Subgroup", .. SubgroupArms, EffectText.Name(_result), "p for interaction"];
+        return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", head,
+            [.. rows])
+        {
+            Note = $"The arms show {SubgroupCounts}, and the estimates are adjusted as in the main model. "
+                + "Judge a subgroup by its test of interaction, and not by its own "
+                + "interval. No p-value is adjusted for multiple tests.",
+        };
+    }
+
+    /// <summary>All patients come last.</summary>
+    public IEnumerable<SubgroupRow> ListSubgroups()
+    {
+        foreach (var subgroup in (_subgroups?.Rows ?? []).Skip(1).GroupBy(row => row.Labels[1]))
+        {
+            var test = _result.Tests?.FirstOrDefault(one => one.Name == $"interaction: {subgroup.Key}");
+            var heading = _result.Labels?.GetValueOrDefault(ResultRoles.NameSubgroup(subgroup.Key)) ?? subgroup.Key;
+            yield return new SubgroupRow(heading, Effect: null, ["", ""], ResultText.PValue(test?.P));
+            foreach (var row in subgroup)
+                yield return ReadRow($"  {_result.Label(row.Labels[0])}", row);
+        }
+        if (_subgroups is not null)
+            yield return ReadRow("All patients", _subgroups.Rows[0]);
+    }
+
+    /// <summary>The first difference between arms, or else the effect of the subgroups' treatment; null without both.
+    /// </summary>
+    public string? Summarise()
+    {
+        if (ListDifferences().FirstOrDefault() is not ({ } level, { Estimate: not null } difference))
+            return SummariseSubgroups();
+        var unit = IsRisk ? " %" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
+        var change = Headline.Spell(WriteCell(difference), IsRisk ? " percentage points" : unit);
+        return $"{ResultText.Capital(Mean)} {WriteArm(level)} vs {WriteArm(Reference)}, a difference of {change}";
+
+        string WriteArm(string arm) => $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ')[0]}{unit} ({NameArm(arm)})";
+    }
+
+    private string? SummariseSubgroups()
+    {
+        if (_subgroups is null || _byName["all"].Low is null)
+            return null;
+        var effect = Headline.Spell(EffectText.Write(_result, _byName["all"]));
+        return $"{ResultText.Capital(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArms)}";
+    }
+
+    // A word such as "yes" needs its variable.
+    private string NameArm(string level) =>
+        _result.NameArm(level) is var word && (word is "yes" or "no" || word.Length == 1)
+        ? $"{Treatment}: {word}"
+        : word;
+
+    private IEnumerable<(string Level, JobResult.Term Effect)> ListDifferences() =>
+        from effect in OfArms
+        let parts = effect.Name.Split(':', 2)
+        where parts[0] == "difference"
+        select (parts[1], effect);
+
+    private string WriteCell(JobResult.Term effect) => effect.Name.StartsWith("logRatio", StringComparison.Ordinal)
+        ? EffectText.WriteRatio(effect)
+        : EffectText.WriteMean(effect, IsRisk ? 100 : 1);
+
+    private SubgroupRow ReadRow(string label, ResultRow row)
+    {
+        var arms = row.Values.Chunk(2).Select(arm =>
+            double.IsNaN(arm[1]) ? ResultText.Count(arm[0]) : $"{ResultText.Count(arm[1])}/{ResultText.Count(arm[0])}");
+        return new SubgroupRow(label, _byName[row.Labels[0]], [.. arms]);
+    }
+}

@@ -1,0 +1,98 @@
+namespace FedActors.Reports.Studies;
+
+/// <summary>The facts about a study that a data protection impact assessment and a record of processing need. It makes
+/// no legal judgement.</summary>
+public static class Dossier
+{
+    private const string Blank = "[to be completed]";
+
+    public static string Name(StudyWords words) =>
+        $"Data protection dossier: {Passage.Clean(words.Plan.Title.Length > 0 ? words.Plan.Title : words.Plan.Name)}";
+
+    public static IEnumerable<Passage> Write(StudyWords words) =>
+    [
+        new("About this document",
+        [
+            $"FedActors wrote these facts from the draft of study {words.Plan.Name}. Each hospital's approval page "
+                + "uses the same sentences. The document does not say that the study complies with any law. The "
+                + "hospital makes that judgement in the last section.",
+        ]),
+        new("The study", [], words.Summarise($"Each hospital's patients in its dataset {words.Plan.Dataset}.")),
+        words.DescribeData(),
+        words.DescribePlannedJobs(),
+        new("Other jobs", [words.DescribeExploring()]),
+        new("The parties", [], ListParties(words)),
+        new("The flows of data", [], ListFlows(words)),
+        StudyWords.DescribeReaders(),
+        new("Storage and deletion", [], ListStorage(words)),
+        new("Safeguards", [], ListSafeguards()),
+        new("Remaining risks", words.ListRemainingRisks()),
+        new("What the firewall must allow", [], ListConnections()),
+        new("Legal judgements", [], ListJudgements().Select(question => new Fact(question, Blank))),
+    ];
+
+    private static IEnumerable<Fact> ListParties(StudyWords words) =>
+    [
+        new("Hospitals", $"{string.Join(", ", words.Plan.Hospitals)}. Each keeps its own patients' records, and its "
+            + "data officer approves the study."),
+        new("Researchers", $"{string.Join(", ", words.Plan.People)}. They sign each job, and receive the results."),
+        new("The hub", $"It relays messages, and adds masked sums. Its operator and place: {Blank}"),
+        new("The office",
+            $"It admits members, and signs the list of their keys. It has no data of patients. Its operator: {Blank}"),
+    ];
+
+    private static IEnumerable<Fact> ListFlows(StudyWords words)
+    {
+        var sums = words.Planned.IsEmpty
+            ? ""
+            : $" The planned jobs send these kinds of sum. {StudyWords.DescribeSums(words.Planned)}";
+        return
+        [
+            new("1. Within the hospital", "At the approval, the node copies the listed columns from the hospital's own "
+                + "query. This snapshot has no patient ids, and no patient who is on the hospital's list of opt-outs."),
+            new("2. Hospital to hub", $"Masked sums over the patients.{sums}"),
+            new("3. Hub to hospitals", "The encrypted total of all hospitals. Each hospital checks and opens it."),
+            new("4. To the researchers",
+                "The result, signed by the hospitals, and encrypted to each researcher's key."),
+        ];
+    }
+
+    private static IEnumerable<Fact> ListStorage(StudyWords words) =>
+    [
+        new("Snapshot", $"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd}, and at a "
+            + "withdrawal or a retraction. No backup of the node holds it. FedActors does not encrypt the disk."),
+        new("Totals", "On the hospitals' nodes, until the job has ended."),
+        new("Results", "At the hospitals and with the researchers. The hub keeps an encrypted copy. FedActors deletes "
+            + $"none of these. Period of retention: {Blank}"),
+        new("Records", "Each hospital keeps its decisions, a record of each sum that has left, and its privacy ledger. "
+            + "They hold no value of a patient, and FedActors never deletes them."),
+    ];
+
+    private static IEnumerable<Fact> ListSafeguards() =>
+    [
+        new("Approval", "Nothing leaves before the data officer has approved. A wider study needs a new decision. The "
+            + "officer can withdraw at any time, and can choose to see each result before the researchers do."),
+        new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
+            + "approval holds only for the keys that the officer has seen."),
+        new("No code", "A job carries no program and no SQL. It uses a small language over the declared columns."),
+        new("Secure aggregation", "Masks hide each hospital's sums. The hub can neither read nor forge the total."),
+        new("Small counts", "A result without noise hides counts below the hospital's minimum-count."),
+        new("Noise", "A job with noise is differentially private. Each hospital's ledger enforces its own limit."),
+    ];
+
+    private static IEnumerable<Fact> ListConnections() =>
+    [
+        new("Outgoing", $"One TCP connection from the hospital's node to the hub, with TLS, also through an HTTP "
+            + $"proxy. A proxy must not open the TLS. The hub's address and port: {Blank}"),
+        new("Incoming", "None from outside the hospital. The officer's console listens on the node's own machine, or "
+            + "in the intranet if the hospital chooses that."),
+    ];
+
+    private static IEnumerable<string> ListJudgements() =>
+    [
+        "Controllers and processors", "Legal basis for health data", "Necessity and proportionality",
+        "Information and rights of patients", "Transfers to other countries", "Whether the results are anonymous",
+        "Likelihood and severity of each risk", "Further measures", "Opinion of the data protection officer",
+        "Decision, date and signature",
+    ];
+}

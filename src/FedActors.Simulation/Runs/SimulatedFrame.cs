@@ -1,0 +1,55 @@
+using FedActors.Client.Connection;
+using FedActors.Client.JobFiles;
+using FedActors.Client.Notebooks;
+using FedActors.Core.Results;
+using FedActors.Data.Queries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Patients;
+
+namespace FedActors.Simulation.Runs;
+
+/// <summary>Simulates a job on a data frame of Python or R. The job's name covers the job, the patients and the version
+/// of FedActors. So a folder of that name holds this result, and no other.</summary>
+public static class SimulatedFrame
+{
+    /// <summary>Runs the job, unless its folder holds the result already.</summary>
+    /// <param name="train">Simulates a training.</param>
+    /// <exception cref="FaultException">The job or its patients have faults, or a sum ends the job.</exception>
+    public static async Task<NotebookResult> RunAsync(
+        NotebookRequest request, Func<JobFile, SimulationOptions, Task<RunOutcome>> train, ProgressLog progress,
+        CancellationToken cancel)
+    {
+        var frame = request.RequireFrame();
+        var source = request.ReadJob();
+        var study = request.ReadVocabulary();
+        var name = ChooseName(source, study, frame);
+        var file = source.Rename(name).Open(study);
+        if (file.HasQuery)
+            progress.Note("The data frame takes the place of job.data.query, so any WHERE in it has no effect.");
+        var folder = Path.GetFullPath(Path.Combine(request.Folder, name));
+        var options = new SimulationOptions(source.Path, DataDirectory: null, folder, [], Fresh: false)
+        {
+            Frame = frame,
+            Study = study,
+        };
+
+        // A training recognises its own earlier run. Any other job writes its report last.
+        var isKnown = !file.Trains && File.Exists(Path.Combine(folder, "report.html"));
+        if (!isKnown)
+            return new NotebookResult(await SimulatedPaper.RunAsync(file, options, train, progress, cancel), folder);
+        var result = JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(folder, "result.json"), cancel));
+        return new NotebookResult(result, folder);
+    }
+
+    private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)
+    {
+        var file = source.Rename(ContentName.None).Open(study);
+        var job = file.ReadWithVersion(file.ReadTrainer([]));
+        using var content = new CanonicalWriter("FA/simulated/v1");
+        content.Text(SoftwareVersion.Text).Digest(job.Compile().Hash).Digest(frame.Hash());
+        var start = source.FindName() is { Length: > 0 } own ? own : job.Settings.Analysis;
+        return ContentName.Write(start, content.Hash());
+    }
+}

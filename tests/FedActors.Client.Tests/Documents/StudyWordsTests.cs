@@ -1,0 +1,166 @@
+using System.Collections;
+using System.Collections.Immutable;
+using System.Text.Json;
+using DocumentFormat.OpenXml.Packaging;
+using DocumentFormat.OpenXml.Validation;
+using FedActors.Analyses;
+using FedActors.Client.Documents;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
+
+namespace FedActors.Client.Tests.Documents;
+
+/// <summary>The sentences of the approval page and of the dossier.</summary>
+public sealed class StudyWordsTests
+{
+    private const string Common = """
+        name = job, dataset = ward, population = adults, populations.adults.where = "x >= 2"
+        variables.high { is = "x >= 5", label = "High" }
+        dictionary {
+          x { type = number, minimum = 0, maximum = 10, step = 1, label = "The same label" }
+          z { type = number, minimum = 0, maximum = 10, step = 1, label = "The same label" }
+          y.type = boolean
+        }
+        """;
+
+    private static readonly string[] Texts = ["x", "z", "y", "x > 3", "z > 3", "y ~ z", "Surv(z, y) ~ 1", "other"];
+
+    // The page has the name as the job's heading, and a hospital refuses another dataset, study or dictionary.
+    private static readonly string[] ShownElsewhere = ["Name", "Study", "Dataset", "Dictionary"];
+
+    [TestCase("target = y, inputs = [x, high]")]
+    [TestCase("target = y, inputs = [x], training.algorithm = fedavg, model { kind = mlp, hidden = [3] }")]
+    [TestCase("target = y, inputs = [x], privacy { mode = patient-distributed, epsilon = 1 }")]
+    [TestCase("analysis = describe, inputs = [x], by = y")]
+    [TestCase("analysis = regression, family = binomial, formula = \"y ~ x\"")]
+    [TestCase("analysis = regression, family = binomial, formula = \"y ~ x\"\n"
+        + "privacy { mode = patient-distributed, epsilon = 1 }")]
+    [TestCase("analysis = survival, formula = \"Surv(x, y) ~ 1\", times = [5]")]
+    [TestCase("analysis = validate, target = y, prediction = \"x / 10\"")]
+    public void Two_jobs_that_differ_in_any_setting_never_get_the_same_words(string keys)
+    {
+        var job = JobContext.Read(JobFile.Of($"job {{\n{Common}\n{keys}\n}}", "job.conf", []).Compile());
+        var own = AnalysisCatalog.BuiltIn.Find(job.Settings.Analysis)!.ReadOwnSettings(job);
+        JobContext[] variants =
+        [
+            job,
+            .. Vary(own).Select(other => job with { Settings = job.Settings.WithOwn(other) }),
+            .. Vary(job.Settings).Select(other => job with { Settings = (JobSettings)other }),
+            .. Vary(job.Terms).Select(other => job with { Terms = (JobTerms)other }),
+        ];
+
+        var accepted = variants.Select(TryOpen).OfType<StudyJob>().DistinctBy(one => one.Run.Hash).ToList();
+
+        var alike = accepted.GroupBy(Describe).SelectMany(same => same.Zip(same.Skip(1), ShowDifference));
+        Assert.That(string.Join('\n', alike), Is.Empty);
+        Assert.That(accepted, Has.Count.GreaterThan(20));
+    }
+
+    [Test]
+    public void The_dossier_is_a_valid_Word_file_that_leaves_the_judgements_blank()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            StudyDossier.Write(Path.Combine(Checkout.Root, "samples", "stroke-trial", "study.conf"), null, file);
+
+            using var document = WordprocessingDocument.Open(file, isEditable: false);
+            Assert.That(new OpenXmlValidator().Validate(document).Select(error => error.Description), Is.Empty);
+            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("Derived as “Age” >= 80.")
+                .And.Contain("BY HOSPITAL (job adjusted, centres)")
+                .And.Contain("Legal basis for health data[to be completed]"));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    private static string Describe(StudyJob job) =>
+        new StudyWords(MadeUpStudy.Plan([]), [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn)
+            .Describe(job).Text;
+
+    private static string ShowDifference(StudyJob one, StudyJob other) =>
+        string.Join(',', Split(other).Except(Split(one)).Concat(Split(one).Except(Split(other))));
+
+    private static string[] Split(StudyJob job) => JsonSerializer.Serialize(job.Job).Split(',');
+
+    private static StudyJob? TryOpen(JobContext job)
+    {
+        try
+        {
+            var run = AnalysisRun.Open(job.Compile(), AnalysisCatalog.BuiltIn.Create);
+            return new StudyJob(run, default);
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    // Each copy differs in one property, at any depth.
+    private static IEnumerable<object> Vary(object record)
+    {
+        foreach (var property in SettingFields.Of(record.GetType()).Select(field => field.Property))
+        {
+            if (record is JobSettings or JobTerms && ShownElsewhere.Contains(property.Name))
+                continue;
+            foreach (var value in ListOthers(property.PropertyType, property.GetValue(record)))
+            {
+                var copy = record.GetType().GetMethod("<Clone>$")!.Invoke(record, [])!;
+                property.SetValue(copy, value);
+                yield return copy;
+            }
+        }
+    }
+
+    private static IEnumerable<object> ListOthers(Type type, object? value)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (type.IsEnum)
+            return Enum.GetValues(type).Cast<object>();
+        if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
+            return VaryList(type, value ?? type.GetField("Empty")!.GetValue(null)!);
+        return (value ?? CreateDefault(type)) switch
+        {
+            bool => [true, false],
+            int number => [number + 1, number - 1, 3],
+            long number => [number + 1, number - 1, 3L],
+            ulong number => [number + 1],
+            double number => [number + 1, number / 2, Math.BitIncrement(number), 0.25],
+            string => Texts,
+            TimeSpan time => [time + TimeSpan.FromMilliseconds(1), time + TimeSpan.FromMinutes(1)],
+            HospitalId => [new HospitalId("paris")],
+            Digest => [Digest.Of("other"u8)],
+            null or ValueType => [],
+            var record => Vary(record),
+        };
+    }
+
+    private static IEnumerable<object> VaryList(Type type, object list)
+    {
+        var itemType = type.GetGenericArguments()[0];
+        var items = ((IEnumerable)list).Cast<object>().ToList();
+        foreach (var other in ListOthers(itemType, items.FirstOrDefault()))
+        {
+            yield return type.GetMethod("Add")!.Invoke(list, [other])!;
+            if (items.Count > 0)
+                yield return type.GetMethod("SetItem")!.Invoke(list, [0, other])!;
+        }
+    }
+
+    private static object? CreateDefault(Type type)
+    {
+        if (type == typeof(string))
+            return "";
+        return type.IsValueType || type.GetConstructor([]) is not null ? Activator.CreateInstance(type) : null;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Simulation.Patients;
+
+namespace FedActors.Simulation.Tests;
+
+/// <summary>Runs a job with noise without actors and masks. Steps, clips, noise and codes are those of the nodes. The
+/// noise has a seed, so that a statistical test cannot fail by chance.</summary>
+internal class NoisyRun
+{
+    private readonly ImmutableArray<HospitalId> _roster;
+    private readonly GlobalModel _start = GlobalModel.None;
+
+    /// <summary>For a job that trains no model.</summary>
+    public NoisyRun(OpenedJob job) : this(job.Run, job.Cohort, job.Cohort.Hospitals.ToDictionary(
+        own => own.Hospital, ITrainer (own) => new TabularTrainer(own.Train, own.Test))) =>
+        _start = job.Start ?? GlobalModel.None;
+
+    protected NoisyRun(AnalysisRun run, Cohort cohort, Dictionary<HospitalId, ITrainer> trainers)
+    {
+        Run = run;
+        _roster = [.. cohort.Hospitals.Select(own => own.Hospital).Order()];
+        Hospitals = [.. cohort.Hospitals.Select(own => new JobPatients(own.Train, own.Test, trainers[own.Hospital]))];
+    }
+
+    public ImmutableArray<JobPatients> Hospitals { get; set; }
+
+    public AnalysisRun Run { get; }
+
+    /// <summary>The nominal patients of each hospital, as a multiple of its true ones.</summary>
+    public double NominalFactor { get; init; } = 1;
+
+    /// <summary>Lets the hospitals answer with another step than the planned one.</summary>
+    public Func<SumStep, SumStep> Tamper { get; set; } = step => step;
+
+    /// <summary>Hears each step with its opened totals.</summary>
+    public Func<SumStep, double[], Task> Observe { get; set; } = (_, _) => Task.CompletedTask;
+
+    /// <param name="settings">Each is a key below <c>job</c>, an equals sign, and a value.</param>
+    public static SimulationOptions CreateOptions(string file, string? data, params string[] settings)
+    {
+        var overrides = settings.Select(setting => setting.Split('=', 2))
+            .Select(pair => KeyValuePair.Create($"job.{pair[0]}", pair[1]));
+        return new SimulationOptions(file, data, null, [.. overrides], Fresh: true);
+    }
+
+    /// <summary>Opens the text of a job that trains no model.</summary>
+    public static NoisyRun Open(string job, string? data = null)
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, job);
+            var options = CreateOptions(file, data);
+            return new NoisyRun(OpenedJob.Open(options.OpenFile(), options, default));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    public async Task<Finished> RunAsync(ulong seed)
+    {
+        var random = new SeededSource(seed);
+        var state = Run.Start(_start);
+        var rounds = new List<RoundRecord>();
+        while (Run.NextStep(state) is not null)
+        {
+            var round = Run.PlanRound(state, _roster);
+            var sum = await AddAsync(round, random);
+            await Observe((SumStep)round.Step, [.. sum.Mean.Select(mean => mean * sum.TotalWeight)]);
+            state = Run.Fold(round, sum);
+            rounds.Add(round.Describe(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
+        }
+        return new Finished(Run.Finish(state, rounds, _roster), state, rounds);
+    }
+
+    private async Task<DecodedSum> AddAsync(RoundTask round, SeededSource random)
+    {
+        var step = Tamper((SumStep)round.Step);
+        var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
+        var vector = new byte[round.Code.Bytes];
+        foreach (var (name, patients) in _roster.Zip(Hospitals))
+        {
+            Assert.That((await step.PrepareAsync(patients)).Fault, Is.Null);
+            var noise = new NoiseSource(random, (long)Math.Max(1, NominalFactor * patients.Train.Count));
+            var input = new StepInput(name, patients, round.Code, 0) { Noise = noise };
+            Assert.That((await step.AnswerAsync(input, vector, default)).Cause, Is.Null);
+            sum.Add(vector);
+        }
+        return round.Code.Decode(sum.Words.ToArray(), Hospitals.Length)!;
+    }
+
+    public sealed record Finished(JobResult Result, State State, List<RoundRecord> Rounds);
+}

@@ -1,0 +1,46 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Simulation.Patients;
+
+namespace FedActors.Simulation.Tests.Recipe;
+
+/// <summary>A <see cref="NoisyRun"/> of a training, from its files.</summary>
+internal sealed class NoisyFederation : NoisyRun
+{
+    private readonly SimulatedJob _job;
+
+    public NoisyFederation(string file, string? data = null, params string[] settings)
+        : this(SimulatedJob.Load(CreateOptions(file, data, settings), default))
+    {
+    }
+
+    private NoisyFederation(SimulatedJob job) : base(job.Run, job.Cohort, job.CreateTrainers()) => _job = job;
+
+    /// <summary>The exact fit of all training patients, on the same test patients.</summary>
+    public Predictions PredictPooled()
+    {
+        var pooled = PatientTable.Concat([.. _job.Data.Hospitals.Select(one => one.Train)]);
+        var model = ModelCatalog.Create(_job.Plan.Model);
+        return model.Predict(LocalFit.Run(model, pooled, _job.Plan), _job.Data.Test);
+    }
+
+    public async Task<Outcome> TrainAsync(ulong seed)
+    {
+        var (result, state, rounds) = await RunAsync(seed);
+        var weights = state.Weights.As(_job.Plan.Model.Layout).Parameters;
+        var patients = _job.Refill(TrainedModel.ReadPlan(result).Preparation).Data.Test;
+        return new Outcome(result, ModelCatalog.Create(_job.Plan.Model).Predict(weights, patients), rounds);
+    }
+
+    /// <param name="Tested">The final model's predictions for the test patients.</param>
+    public sealed record Outcome(JobResult Result, Predictions Tested, List<RoundRecord> Rounds)
+    {
+        public Metrics Metrics => ModelEvaluation.Of(Tested);
+
+        public IEnumerable<string> Codes => Result.Warnings.Select(warning => warning.Code);
+    }
+}

@@ -1,0 +1,109 @@
+namespace FedActors.Simulation.Tests.Recipe;
+
+/// <summary>
+/// The means of ten runs on real patients, with five hospitals in every sum and no noisy test. The images need their
+/// features: FEDACTORS_FEATURES names a folder with <c>skin</c> and <c>xray</c>, each with <c>features.parquet</c> and
+/// <c>index.csv</c>. The Cake target <c>Recipe</c> runs all cases.
+/// </summary>
+public sealed class RecipeAccuracyTests
+{
+    private const int Runs = 10;
+
+    private const string XRays = """
+        SELECT list.hospital, list.patient, list.split = 'test' AS held_out, list.label = 1 AS pneumonia, f.* EXCLUDE (file)
+        FROM 'features.parquet' AS f JOIN 'index.csv' AS list ON parse_filename(f.file) = list.file
+        """;
+
+    [TestCase(1, 0.92)]
+    [TestCase(3, 0.945)]
+    [TestCase(8, 0.955)]
+    [Category("Slow")]
+    public async Task The_biopsies_reach_their_accuracy(double epsilon, double least)
+    {
+        var runs = await TrainAsync(Open("breast-tumour", null, epsilon));
+
+        Assert.That(Tell(runs, run => run.Metrics.Accuracy!.Value), Is.AtLeast(least));
+    }
+
+    [TestCase(1, 0.755)]
+    [TestCase(3, 0.76)]
+    [TestCase(8, 0.765)]
+    [Category(Needs.SharedData)]
+    public async Task The_strokes_reach_their_AUROC_and_keep_their_mean_risk(double epsilon, double least)
+    {
+        var federation = Open("stroke", SharedFolder.Path("data/ist"), epsilon, "inputs=[\"*\"]");
+
+        var runs = await TrainAsync(federation);
+
+        Assert.That(Tell(runs, run => run.Metrics.Auroc!.Value), Is.AtLeast(least));
+        var pooled = federation.PredictPooled().Answers.ToArray().Average();
+        Assert.That(Tell(runs, run => run.Tested.Answers.ToArray().Average() / pooled), Is.InRange(0.9, 1.1));
+    }
+
+    [TestCase("skin", 1, 0.795)]
+    [TestCase("skin", 3, 0.815)]
+    [TestCase("skin", 8, 0.82)]
+    [TestCase("xray", 1, 0.97)]
+    [TestCase("xray", 3, 0.975)]
+    [TestCase("xray", 8, 0.98)]
+    [Explicit("The encoder needs ten minutes.")]
+    [Category("Measurement")]
+    public async Task The_images_reach_their_AUROC(string images, double epsilon, double least)
+    {
+        var data = Path.Combine(Environment.GetEnvironmentVariable("FEDACTORS_FEATURES")!, images);
+        var federation = images == "skin"
+            ? Open("skin-lesions", data, epsilon)
+            : Open("chest-x-ray", data, epsilon, $"data.query-file=\"{WriteQuery()}\"");
+
+        Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.Auroc!.Value), Is.AtLeast(least));
+    }
+
+    // The README quotes these figures.
+    [Test]
+    [Category("Slow")]
+    public async Task Twenty_runs_of_the_main_job_give_the_range_of_the_readme()
+    {
+        var runs = await TrainAsync(new NoisyFederation(Locate("breast-tumour")), runs: 20);
+
+        var aurocs = runs.ConvertAll(run => run.Metrics.Auroc!.Value);
+        var accuracies = runs.ConvertAll(run => 100 * run.Metrics.Accuracy!.Value);
+        var row = FormattableString.Invariant(
+            $"| {aurocs.Min():0.000} to {aurocs.Max():0.000} | {accuracies.Min():0.0} to {accuracies.Max():0.0} % |");
+        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "README.md")), Does.Contain(row));
+        Assert.That(runs.SelectMany(run => run.Codes), Is.Empty);
+    }
+
+    // The sample deals the children out by a hash. The figures to reach have the split of index.csv.
+    private static string WriteQuery()
+    {
+        var file = Path.Combine(TestContext.CurrentContext.WorkDirectory, "x-rays.sql");
+        File.WriteAllText(file, XRays);
+        return file;
+    }
+
+    private static string Locate(string sample) => Path.Combine(Checkout.Root, "samples", sample, "job.conf");
+
+    private static NoisyFederation Open(string sample, string? data, double epsilon, params string[] settings) =>
+        new(Locate(sample), data,
+        [
+            "privacy.mode=patient-distributed", $"privacy.epsilon={epsilon}", "privacy.evaluation-share=0",
+            "cohort.minimum=5", .. settings,
+        ]);
+
+    private static async Task<List<NoisyFederation.Outcome>> TrainAsync(NoisyFederation federation, int runs = Runs)
+    {
+        var outcomes = new List<NoisyFederation.Outcome>();
+        for (var seed = 1; seed <= runs; seed++)
+            outcomes.Add(await federation.TrainAsync((ulong)seed));
+        return outcomes;
+    }
+
+    private static double Tell(List<NoisyFederation.Outcome> runs, Func<NoisyFederation.Outcome, double> measure)
+    {
+        var values = runs.Select(measure).ToList();
+        TestContext.Out.WriteLine(FormattableString.Invariant(
+            $"mean {values.Average():0.0000}, {values.Min():0.0000} to {values.Max():0.0000}, ")
+            + $"{runs.Min(run => run.Rounds.Count)} to {runs.Max(run => run.Rounds.Count)} sums");
+        return values.Average();
+    }
+}

@@ -1,0 +1,207 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Training;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Simulation.Tests.Recipe;
+
+/// <summary>The recipe on made-up patients of five hospitals. A third of them is held out.</summary>
+public sealed class RecipeTests
+{
+    private const string Useless = "FA-4089";
+    private const string NotTested = "FA-4082";
+
+    // The range of crp is twenty times too wide, and that of weight ten times.
+    private const string Job = """
+        job {
+          name = recipe, cohort.minimum = 5
+          privacy { mode = patient-distributed, epsilon = 3 }
+          inputs = [age, crp, sex]
+          dictionary {
+            age { type = number, minimum = 0, maximum = 100 }
+            crp { type = number, minimum = 0, maximum = 200 }
+            sex { type = category, values = [F, M] }
+            died.type = boolean
+            coin.type = boolean
+            ward { type = category, values = [intensive, usual, home] }
+            weight { type = number, minimum = 0, maximum = 1000 }
+            dice { type = number, minimum = 0, maximum = 10 }
+            lot { type = category, values = [a, b, c] }
+          }
+          data.query = "FROM 'patients.csv'"
+        }
+        """;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-recipe-").FullName;
+
+    [OneTimeSetUp]
+    public void WritePatients()
+    {
+        var random = new SplitMix64(1);
+        File.WriteAllText(Path.Combine(_folder, "job.conf"), Job);
+        File.WriteAllLines(Path.Combine(_folder, "patients.csv"),
+        [
+            "hospital,held_out,age,crp,sex,died,coin,ward,weight,dice,lot",
+            .. Enumerable.Range(0, 6000).Select(Draw),
+        ]);
+
+        string Draw(int patient)
+        {
+            var age = 40 + 50 * random.NextUniform();
+            var crp = 10 * random.NextUniform();
+            var score = (age - 65) / 20 + (crp - 5) / 2;
+            var died = random.NextUniform() < 1 / (1 + Math.Exp(2.5 - score));
+            var need = score + random.NextNormal();
+            var ward = need switch { > 2 => "intensive", > -1 => "usual", _ => "home" };
+            var weight = 70 + 4 * score + 3 * random.NextNormal();
+            var luck = random.NextUniform();
+            return FormattableString.Invariant($"h{patient % 5},{patient % 3 == 0},{age},{crp},{"FM"[patient % 2]},")
+                + FormattableString.Invariant($"{died},{luck < 0.5},{ward},{weight},{10 * luck},{"abc"[(int)(3 * luck)]}");
+        }
+    }
+
+    [OneTimeTearDown]
+    public void Delete() => Directory.Delete(_folder, recursive: true);
+
+    [TestCase("logistic-regression", "died", "auroc", 0.01)]
+    [TestCase("softmax", "ward", "log-loss", 0.03)]
+    [TestCase("linear-regression", "weight", "rmse", 0.1)]
+    public async Task With_only_an_epsilon_each_model_comes_near_the_pooled_one_and_its_test_agrees(
+        string kind, string target, string name, double gap)
+    {
+        var federation = Open(kind, target);
+        var metric = Metric.ListFor(federation.PredictPooled().Truth.Kind).Single(metric => metric.Name == name);
+
+        var trained = await federation.TrainAsync(seed: 1);
+
+        var pooled = ModelEvaluation.Of(federation.PredictPooled());
+        Assert.That(trained.Metrics.Of(metric), Is.EqualTo(pooled.Of(metric)).Within(gap));
+        Assert.That(trained.Result.Warnings, Is.Empty);
+        var noisy = trained.Result.Metrics!;
+        var (low, high) = (noisy.AurocInterval ?? noisy.AccuracyInterval ?? noisy.RmseInterval)!.Value;
+        Assert.That(trained.Metrics.Auroc ?? trained.Metrics.Accuracy ?? trained.Metrics.Rmse, Is.InRange(low, high));
+        Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
+    }
+
+    [Test]
+    public async Task The_mean_risk_of_a_rare_outcome_is_that_of_the_pooled_model()
+    {
+        var federation = Open("logistic-regression", "died");
+
+        var trained = await federation.TrainAsync(seed: 2);
+
+        var pooled = federation.PredictPooled().Answers.ToArray().Average();
+        Assert.That(trained.Tested.Answers.ToArray().Average(), Is.EqualTo(pooled).Within(10).Percent);
+    }
+
+    // The middle of the declared range lies 30 standard deviations from the mean.
+    [Test]
+    public async Task The_noisy_mean_stands_for_a_missing_number_and_the_result_says_so()
+    {
+        const string Query = "SELECT * REPLACE (if(dice < 2, NULL, crp) AS crp) FROM 'patients.csv'";
+
+        var trained = await Open("logistic-regression", "died", 1, $"data.query=\"{Query}\"").TrainAsync(seed: 4);
+
+        Assert.That(TrainedModel.ReadPlan(trained.Result).Preparation.Inputs[1].Fill, Is.EqualTo(5).Within(1));
+        Assert.That(trained.Metrics.Auroc, Is.GreaterThan(0.78));
+        Assert.That(trained.Codes, Is.EqualTo(["FA-4094"]));
+    }
+
+    [Test]
+    public async Task A_scale_of_the_job_does_no_harm()
+    {
+        var federation = Open("logistic-regression", "died", 1, "inputs={ age { centre = 0, scale = 0.1 }, crp {} }");
+
+        Assert.That((await federation.TrainAsync(seed: 5)).Metrics.Auroc, Is.GreaterThan(0.8));
+    }
+
+    [Test]
+    public async Task An_RMSE_that_cuts_large_errors_says_so()
+    {
+        const string Query = "SELECT * REPLACE (if(dice < 0.5, 900, weight) AS weight) FROM 'patients.csv'";
+        var federation = Open("linear-regression", "weight", 1, $"data.query=\"{Query}\"", "privacy.epsilon=8");
+
+        var trained = await federation.TrainAsync(seed: 6);
+
+        Assert.That(trained.Codes, Does.Contain("FA-4084"));
+    }
+
+    [TestCase(0.5)]
+    [TestCase(2)]
+    public async Task Wrong_nominal_patients_change_no_prediction(double factor)
+    {
+        var right = await Open("logistic-regression", "died").TrainAsync(seed: 3);
+
+        var wrong = await Open("logistic-regression", "died", factor).TrainAsync(seed: 3);
+
+        Assert.That(wrong.Tested.Answers.ToArray(), Is.EqualTo(right.Tested.Answers.ToArray()).Within(1e-4));
+    }
+
+    [TestCase("logistic-regression", "coin")]
+    [TestCase("softmax", "lot")]
+    [TestCase("linear-regression", "dice")]
+    public async Task A_model_of_a_random_outcome_is_called_no_better_than_chance(string kind, string target)
+    {
+        var trained = await Open(kind, target).TrainAsync(seed: 4);
+
+        Assert.That(trained.Result.Warnings.Where(warning => warning.Code == Useless).Select(warning => warning.Text),
+            Has.Some.Contains("no better than chance"));
+    }
+
+    [Test]
+    public async Task A_model_that_finds_no_case_at_its_threshold_says_so()
+    {
+        var trained = await Open("logistic-regression", "died", 1, "evaluation.threshold=0.99").TrainAsync(seed: 5);
+
+        Assert.That(trained.Result.Warnings.Single().Text, Does.Contain("only one class"));
+    }
+
+    [Test]
+    public async Task Too_few_held_out_patients_are_not_tested_and_the_steps_get_their_budget()
+    {
+        var federation = Open("logistic-regression", "died", 1, "privacy.epsilon=0.3");
+
+        var trained = await federation.TrainAsync(seed: 6);
+
+        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotTested).Text, Does.Contain("not tested"));
+        Assert.That(trained.Result.Metrics, Is.Null);
+        Assert.That(trained.Rounds.Select(round => round.Step), Has.None.EqualTo("evaluate"));
+        Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
+    }
+
+    [TestCase(3, Sufficiency.Enough)]
+    [TestCase(0.04, Sufficiency.Scarce)]
+    [TestCase(0.004, Sufficiency.TooFew)]
+    public void The_plan_says_whether_the_patients_suffice(double epsilon, Sufficiency verdict)
+    {
+        var run = Open("logistic-regression", "died", 1, $"privacy.epsilon={epsilon}", "privacy.delta=1e-4").Run;
+
+        Assert.That(PrivacyForecast.Of(run, new JobSize(5, 4000, 4)).Supply!.Verdict, Is.EqualTo(verdict));
+    }
+
+    // Whatever the noise does to the counts, the sums stay within the budget.
+    [Test]
+    public async Task Any_number_of_steps_and_any_epsilon_fit_the_budget(
+        [Values(1, 7, 33)] int rounds, [Values(0.02, 8)] double epsilon)
+    {
+        var federation = Open("linear-regression", "weight", 1, $"training.rounds={rounds}", $"privacy.epsilon={epsilon}");
+
+        var trained = await federation.TrainAsync((ulong)rounds);
+
+        Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(rounds));
+        Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
+    }
+
+    [TestCase("training.learning-rate=0.1")]
+    [TestCase("privacy.clip=2")]
+    [TestCase("privacy.sampling-rate=0.5")]
+    public void A_job_that_tunes_its_training_leaves_the_recipe(string setting) =>
+        Assert.That(Open("logistic-regression", "died", 1, setting).Run.Limits.Method, Is.EqualTo("fedavg"));
+
+    private NoisyFederation Open(string kind, string target, double nominal = 1, params string[] settings) =>
+        new(Path.Combine(_folder, "job.conf"), null, [$"model.kind={kind}", $"target={target}", .. settings])
+        {
+            NominalFactor = nominal,
+        };
+}
