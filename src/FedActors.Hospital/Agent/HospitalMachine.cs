@@ -103,6 +103,10 @@ public sealed class HospitalMachine : StateMachine
                 var patients = Site.Privacy?.Policy.NominalPatients ?? 0;
                 Effects.Send(sender, new WitnessProtocol.LedgersRemembered(Id, Witness.Of(asked.Of), patients));
                 break;
+            case StudyProtocol.AnswersWanted wanted when Site.Studies is not null:
+                LeaveEndedJobs(wanted);
+                AskInbox(wanted, sender);
+                break;
             case StudyProtocol.IQuestion question when Site.Studies is not null:
                 AskInbox(question, sender);
                 break;
@@ -205,6 +209,14 @@ public sealed class HospitalMachine : StateMachine
         if (Site.Studies is not { Reader: var reader })
             return null;
         return new StudyJudge(reader, _book, Site.Describe(Now) with { Roster = Site.Security.Roster });
+    }
+
+    // The end of a job may never arrive. But before any job begins, the hub names all that are unfinished.
+    private void LeaveEndedJobs(StudyProtocol.AnswersWanted wanted)
+    {
+        var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Permit.Job.Hash));
+        foreach (var job in ended.ToArray())
+            Leave(job);
     }
 
     private void AskInbox(StudyProtocol.IQuestion question, Peer hub)

@@ -186,6 +186,7 @@ public sealed class CoordinatorMachine : StateMachine
         _hasAsked = true;
         Effects.Send(submitter, new JobProtocol.JobStarted(_name, DescribeRecords().Committed) { Ledgers = heads });
         Effects.Add(new AllowFiles(_name, FileBytesForTables + FileBytesPerModelByte * start.Job.Outline.ModelBytes));
+        Record(_state.CloseAttemptBefore(job.SubmittedAt, Now));
         // After a restart, the journal may have the result already, or an offer that the hospitals have answered.
         if (_state.Result is { } result && (result.IsFinal || start.WantsNewestModel))
             Finish(result);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Faults;
 using FedActors.Hub.Rounds;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -84,6 +85,16 @@ public sealed record FederationState
         return roster.Sort().SequenceEqual(Roster)
             ? Decision<FederationEvent>.Accept()
             : Decision<FederationEvent>.Accept(new FederationEvent.RosterChanged(now, roster.Sort()));
+    }
+
+    /// <summary>The event that closes an open attempt of an earlier submission; none if there is no such attempt. A
+    /// restarted hub can end a job without its coordinator, and the old attempt would get its old answers.</summary>
+    public ImmutableArray<FederationEvent> CloseAttemptBefore(DateTimeOffset submitted, DateTimeOffset now)
+    {
+        if (Open is null || Open.At >= submitted)
+            return [];
+        const string Reason = "The job ended while this attempt was open.";
+        return [new FederationEvent.AttemptFailed(now, Open.Offer.Id, HubFaults.JobAborted, Reason, [])];
     }
 
     /// <summary>The attempts at the next round that failed since this time, also before a restart of the hub.</summary>

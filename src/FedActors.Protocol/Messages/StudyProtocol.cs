@@ -26,7 +26,7 @@ public static class StudyProtocol
     /// <summary>Scheduler → hospital.</summary>
     /// <param name="Number">The answer repeats it, so that the hub can tell a new answer from an old one.</param>
     /// <param name="Requests">The hashes of studies, and then of unfinished jobs in the order of their
-    /// submission.</param>
+    /// submission. The hospital frees the memory and the reserved budget of all other jobs.</param>
     public sealed record AnswersWanted(long Number, ImmutableArray<Digest> Requests) : IQuestion;
 
     /// <summary>Hospital → scheduler.</summary>

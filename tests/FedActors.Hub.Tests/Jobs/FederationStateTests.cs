@@ -51,6 +51,19 @@ public sealed class FederationStateTests
     }
 
     [Test]
+    public void An_open_attempt_continues_after_a_restart_but_not_after_a_new_submission()
+    {
+        var open = Started.Apply(MadeUpHub.RunRound(Started, MadeUpHub.Fill(1))[0]);
+        var later = open.Open!.At.AddMinutes(1);
+
+        var submittedAgain = MadeUpHub.Fold(open, open.CloseAttemptBefore(submitted: later, later));
+
+        Assert.That(open.CloseAttemptBefore(submitted: open.Open.At, later), Is.Empty);
+        Assert.That(submittedAgain.Open, Is.Null);
+        Assert.That(submittedAgain.Next, Is.EqualTo(new RoundId("job", 1, 2)));
+    }
+
+    [Test]
     public void A_rejected_sum_opens_its_round_again_for_the_same_hospitals()
     {
         var committed = Commit(Started, MadeUpHub.Fill(1));

@@ -214,6 +214,24 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
+    public void A_job_whose_end_the_hospitals_have_missed_keeps_no_budget_from_another_job()
+    {
+        var run = Run(1, Calm with
+        {
+            Jobs = [Scenario.Forbidden(Calm.Hospitals), Scenario.Noisy("second")],
+            Budget = new PrivacyBudget(3, 1e-3),
+            LosesEnds = true,
+        });
+
+        Assert.That(run.Invariants.Ends[Scenario.Qualify("second")].Stage, Is.EqualTo(JobStage.Done));
+    }
+
+    // In these runs, a restarted hub ends a job whose attempt is open.
+    [Test, Category("Slow")]
+    public void A_job_that_is_submitted_again_gets_no_old_answer(
+        [Values(360, 547, 596, 622, 794, 904)] int seed) => Run(973_126_551_000 + (ulong)seed);
+
+    [Test]
     [Category("Slow")]
     public void More_jobs_than_may_run_at_once_all_finish()
     {

@@ -1,4 +1,5 @@
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -53,7 +54,8 @@ internal sealed class Network(FaultSimulator world)
         var sent = RealFormats.WriteMessage(message);
         var name = message.GetType().Name;
         world.Invariants.HubView.Note(sent.Bytes);
-        if (world.Strikes(world.Faults.Loss))
+        var isEnd = message is RoundProtocol.AttemptClosed or RoundProtocol.JobClosed;
+        if (world.Strikes(isEnd && world.Scenario.LosesEnds ? 1 : world.Faults.Loss))
         {
             Time.Note($"FAULT: {name} from {from} to {to} is lost");
             return;

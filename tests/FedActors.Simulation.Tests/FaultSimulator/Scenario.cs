@@ -57,6 +57,9 @@ internal sealed record Scenario(
     /// <summary>Whether all nodes die at that write, and not only the writer.</summary>
     public bool KillsAll { get; init; }
 
+    /// <summary>Whether the network loses each message that ends an attempt or a job.</summary>
+    public bool LosesEnds { get; init; }
+
     /// <summary>The names of the jobs that their studies have not planned.</summary>
     public ImmutableArray<string> Unplanned { get; init; } = [];
 
