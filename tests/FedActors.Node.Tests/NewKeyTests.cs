@@ -77,6 +77,29 @@ public sealed class NewKeyTests : StudyFixture
     }
 
     [Test]
+    public async Task A_job_waits_and_then_finishes_if_a_new_key_arrives_in_the_middle_of_a_round()
+    {
+        Office.Enrol(Role.Researcher, "sam");
+        var hub = await Federation.StartHub("");
+        var brake = await Federation.StartBrakedHospitals();
+        Propose("model", "cohort.attempts = 1", study: "people = [researcher-1, sam]");
+        ApproveEverywhere();
+        var braked = LogLine.Of(hub.System, $"Round trial.model#{SmallFederation.FirstRounds + 4} is open");
+        Research($"job submit {In("model.conf")} --study trial");
+        await braked;
+
+        ReplaceKey("sam", "new-sam");
+
+        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+        Assert.That(() => $"{Research("job show model")["reason"]}", Does.Contain("key of sam").After(60_000, 50));
+        Assert.That($"{Research("job show model")["stage"]}", Is.EqualTo("waiting"));
+        brake.Release();
+        foreach (var hospital in SmallFederation.Hospitals)
+            ApproveNewKeys(hospital);
+        Assert.That(() => $"{Research("job show model")["stage"]}", Is.EqualTo("done").After(60_000, 50));
+    }
+
+    [Test]
     public void A_renewed_certificate_and_the_keys_of_other_members_make_no_study_wait()
     {
         Office.Enrol(Role.Researcher, "sam");

@@ -44,11 +44,31 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         }
     }
 
-    [TestCase("modes = [], without-noise = any-hospitals", "FA-6011")]
-    [TestCase("epsilon-lifetme = 3", "FA-6062")]
-    [TestCase("scope = another", "FA-6062")]
-    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart(
-        string rules, string code)
+    [Test]
+    public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart()
+    {
+        var hub = await StartHub($"training.rounds = 300\n{Noise}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await StartHospital(hospital, "");
+        await AwaitRoundsAsync(hub, 1);
+
+        ChangePolicy("madrid", "modes = [], without-noise = any-hospitals");
+        var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
+        var ended = await EndOf(hub);
+
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
+        var reason = (await _federation.Study.ShowAsync("small")).Reason;
+        Assert.That(reason, Does.StartWith("FA-6011").And.Not.Contain("policy.conf"));
+        Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
+
+        ChangePolicy("madrid", "");
+        await _federation.SubmitAsync("small");
+        await AwaitRoundsAsync(hub, charged + 1);
+    }
+
+    [TestCase("epsilon-lifetme = 3")]
+    [TestCase("scope = another")]
+    public async Task A_running_job_waits_while_a_policy_has_a_fault_and_goes_on_after_its_correction(string rules)
     {
         var hub = await StartHub($"training.rounds = 300\n{Noise}");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -57,15 +77,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         ChangePolicy("madrid", rules);
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
-        var ended = await EndOf(hub);
 
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
-        var reason = (await _federation.Study.ShowAsync("small")).Reason;
-        Assert.That(reason, Does.StartWith(code).And.Not.Contain("policy.conf"));
+        Assert.That(() => ViewJob(hub).Result.Job.Reason,
+            Does.Contain("policy file has a fault").And.Not.Contain("policy.conf").After(60_000, 50));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
-
         ChangePolicy("madrid", "");
-        await _federation.SubmitAsync("small");
         await AwaitRoundsAsync(hub, charged + 1);
     }
 

@@ -65,8 +65,8 @@ public static class HospitalFaults
     /// <summary>The policy file of a running node was changed, and now has a fault or another <c>scope</c>. The
     /// hospital releases nothing, with or without noise. Its own log, its <c>/readyz</c> and <c>fedactors doctor</c>
     /// name the fault. The hub learns only this number.</summary>
-    /// <remedy>Correct the file. The node needs no restart, and takes part from the next round on. Submit a job again
-    /// if it has failed meanwhile.</remedy>
+    /// <remedy>Correct the file. The node needs no restart, and takes part from the next round on. A job that needs
+    /// the hospital waits until then.</remedy>
     public static readonly FaultNumber PolicyUnusable = new(6062, ExitCode.BadInput);
 
     /// <summary><c>nominal-patients</c> in the hospital's policy is more than 16 times too large or too small for its

@@ -3,6 +3,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Sessions;
 
@@ -25,8 +26,11 @@ public sealed record Objection(DropReason Reason, string Detail, FaultNumber? Nu
 
     public static Objection Of(Fault fault) => new(DropReason.Refused, $"{fault}", fault.Number);
 
-    public static Objection Unapproved(StudyProtocol.Answer answer) =>
-        new(DropReason.NotApproved, $"{answer}", answer.Number);
+    public static Objection Unapproved(StudyProtocol.Answer answer)
+    {
+        var reason = answer.Verdict == Verdict.Pending ? DropReason.ApprovalPending : DropReason.NotApproved;
+        return new Objection(reason, $"{answer}", answer.Number);
+    }
 
     public RoundProtocol.Declined ToMessage(RoundId id, HospitalId hospital) =>
         new(id, hospital, Reason, Detail) { Number = Number, Subject = Subject, Ledger = Ledger };

@@ -219,7 +219,7 @@ public sealed class CoordinatorMachine : StateMachine
         if (job.WantsKeys || _state.Epoch is not { } epoch)
             return true;
         var hasLeavers = _refusals.Values.Any(refusal =>
-            refusal.Reason == DropReason.NotApproved && HospitalSet.Holds(epoch.Members, refusal.Hospital));
+            refusal.LacksApproval && HospitalSet.Holds(epoch.Members, refusal.Hospital));
         return _hub.HospitalsUseMasks
             && (hasLeavers || _hub.Identity.Roster.HashKeys(epoch.Members) != epoch.MemberKeys);
     }
@@ -250,7 +250,7 @@ public sealed class CoordinatorMachine : StateMachine
 
         // Only a refusal that lasts is still true for a hospital that has said Hello.
         _refusals = _refusals.RemoveRange(epoch.Members.Where(member =>
-            _refusals.GetValueOrDefault(member) is { Reason: DropReason.NotApproved }));
+            _refusals.GetValueOrDefault(member) is { LacksApproval: true }));
         Record(new FederationEvent.EpochBegun(Now, epoch));
         UseEpoch(job);
     }

@@ -17,7 +17,8 @@ public static class JobEnd
 
     private const int Named = 5;
 
-    // A hospital that restarts is no reason to give up. One that only says so must not keep a job busy forever.
+    // A hospital that restarts, or waits for its officer, is no reason to give up. One that only says so must not keep
+    // a job busy forever.
     private const int MostMishaps = 10;
 
     /// <summary>The fault that ends the job; null if another attempt may succeed.</summary>
@@ -31,7 +32,7 @@ public static class JobEnd
         var rules = quorum.Cohort;
         var place = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 
-        ImmutableArray<Dropout> refused = [.. failed.Dropped.Where(drop => drop.IsRefusal)];
+        var refused = failed.Dropped.RemoveAll(drop => !drop.IsRefusal || IsPending(drop));
         if (AreNeeded(refused, quorum, cohort.Length))
             return Refuse(rules, refused, failed, place);
 
@@ -42,12 +43,17 @@ public static class JobEnd
                     + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
         var counted = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
-        var mishaps = counted.Count(
-            one => one.Number.IsAnyOf(SumFaults.SecaggSecretsLost, HubFaults.DirectAttemptLost));
+        var mishaps = counted.Count(one => IsMishap(one, quorum, cohort.Length));
         if (counted.Count - mishaps < rules.Attempts && mishaps < MostMishaps)
             return null;
         return new Fault(failed.Number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
     }
+
+    private static bool IsPending(Dropout dropout) => dropout.Reason == DropReason.ApprovalPending;
+
+    private static bool IsMishap(FederationEvent.AttemptFailed failure, Quorum quorum, int invited) =>
+        failure.Number.IsAnyOf(SumFaults.SecaggSecretsLost, HubFaults.DirectAttemptLost)
+            || AreNeeded([.. failure.Dropped.Where(IsPending)], quorum, invited);
 
     private static string FindKey(FaultNumber number)
     {

@@ -20,16 +20,18 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
     public static Dropout WithoutReason(HospitalId hospital) => new(hospital, RoundPhase.Commit, DropReason.Silent, "");
 
     /// <summary>Whether the hospital's own rules or data do not allow the job, or it cannot follow the job.</summary>
-    public bool IsRefusal =>
-        Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
-            or DropReason.NotApproved
-        or DropReason.CannotCatchUp;
+    public bool IsRefusal => LacksApproval
+        || Reason is DropReason.Refused or DropReason.PrivacyRefused or DropReason.WeightAboveCap
+            or DropReason.CannotCatchUp;
+
+    /// <summary>Whether the job has no approval at the hospital now.</summary>
+    public bool LacksApproval => Reason is DropReason.NotApproved or DropReason.ApprovalPending;
 
     /// <summary>Whether officer, policy or ledger refused. Only a person at the hospital can change that answer, so
     /// later rounds do not ask. Data, programs and pending approvals are checked again in each round.</summary>
     public bool IsLasting => Reason switch
     {
-        DropReason.Refused => false,
+        DropReason.Refused or DropReason.ApprovalPending => false,
         DropReason.NotApproved =>
             Number is { } number
                 && number.IsAnyOf(StudyFaults.ApprovalRefused, StudyFaults.StudyEnded, StudyFaults.JobRunsOnce),

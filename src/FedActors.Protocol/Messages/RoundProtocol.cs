@@ -256,4 +256,7 @@ public enum DropReason
 
     /// <summary>The hospital has not approved the job or its study, or has withdrawn.</summary>
     NotApproved = 20,
+
+    /// <summary>The job waits for a person at the hospital, for example after a new key.</summary>
+    ApprovalPending = 21,
 }

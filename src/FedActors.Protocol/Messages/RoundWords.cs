@@ -53,6 +53,8 @@ public static class RoundWords
             "Ask its data officer. 'fedactors policy test' and 'privacy status --ledger' there show the reason. " + AskAgain),
         DropReason.NotApproved => ("It has not approved this job, or it has left the study.",
             "'study show' gives each hospital's answer. Ask its data officer."),
+        DropReason.ApprovalPending => ("The job waits for its data officer.",
+            "'study show' gives each hospital's answer. The hospital takes part again when its officer has acted."),
         DropReason.StateNotKept => ("It could not write its records, so it sent no update.",
             "Check the free space and the permissions of its data folder."),
         DropReason.Failed => ("An unexpected error happened at the hospital.",

@@ -82,6 +82,24 @@ public sealed class JobEndTests
         Assert.That(After(Job, failed, attempts: 10), Is.Not.Null);
     }
 
+    [Test]
+    public void Pending_approvals_use_up_no_attempts_but_cannot_keep_a_job_busy_for_ever()
+    {
+        var failed = Failed(Hospitals, DropReason.ApprovalPending);
+
+        Assert.That(After(Job, failed, attempts: 9), Is.Null);
+        Assert.That(After(Job, failed, attempts: 10), Is.Not.Null);
+    }
+
+    [Test]
+    public void A_pending_approval_that_the_round_does_not_need_gives_no_further_attempts()
+    {
+        var failed = Failed(Hospitals, DropReason.Silent);
+        var pending = failed.Dropped[0] with { Reason = DropReason.ApprovalPending };
+
+        Assert.That(After(Job, failed with { Dropped = failed.Dropped.SetItem(0, pending) }, attempts: 3), Is.Not.Null);
+    }
+
     private static Fault? After(SignedJob job, SupervisionProtocol.RoundFailed failed, int attempts)
     {
         var failure = new FederationEvent.AttemptFailed(

@@ -401,8 +401,7 @@ internal sealed class Invariants(FaultSimulator world)
         return world.HasHadFaults && reason.IsAnyOf(
             JobFaults.TooFewHospitals, HubFaults.HospitalRequired, SumFaults.SecaggTooFew,
             SumFaults.SecaggSecretsLost, SumFaults.ResultHeld, HubFaults.DirectAttemptLost,
-            StudyFaults.LedgerUnavailable, HospitalFaults.PolicyUnusable, HospitalFaults.StudyBookUnusable,
-            JobFaults.SignerUnknown, JobFaults.ApprovalPending);
+            StudyFaults.LedgerUnavailable, HospitalFaults.StudyBookUnusable, JobFaults.SignerUnknown);
     }
 
     private static int CountSnapshots(List<StudyEvent> book, string study) => book.OfType<StudyEvent.StudyApproved>()
