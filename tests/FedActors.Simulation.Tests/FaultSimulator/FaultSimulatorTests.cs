@@ -159,6 +159,22 @@ public sealed class FaultSimulatorTests
         Assert.That(ListRounds(run, "quick").Max(round => round.Duration), Is.GreaterThan(TimeSpan.FromSeconds(60)));
     }
 
+    // The seed decides whether the trainer notices that its round is over.
+    [Test]
+    public void A_trainer_that_has_missed_a_deadline_takes_part_in_a_later_round([Range(1, 6)] int seed)
+    {
+        var tasks = 0;
+
+        var run = Run((ulong)seed, Calm with
+        {
+            Jobs = [Scenario.Train("job", rounds: 4)],
+            LongestWork = _ => ++tasks == 1 ? 30 : 1,
+        });
+
+        var sizes = ListRounds(run, "job").Select(round => round.Included.Length).ToList();
+        Assert.That((sizes[0], sizes[^1]), Is.EqualTo((3, 4)));
+    }
+
     [Test]
     public void A_job_that_a_required_hospital_refuses_costs_nothing_and_the_hub_says_so_once()
     {
