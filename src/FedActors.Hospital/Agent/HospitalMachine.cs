@@ -216,7 +216,10 @@ public sealed class HospitalMachine : StateMachine
     {
         var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Permit.Job.Hash));
         foreach (var job in ended.ToArray())
+        {
+            Effects.Info("{Hospital} leaves job {Job}, because the hub has ended it", Id, job.Name);
             Leave(job);
+        }
     }
 
     private void AskInbox(StudyProtocol.IQuestion question, Peer hub)
