@@ -286,10 +286,13 @@ internal sealed class FaultSimulator : IDisposable
         }
     }
 
-    private static bool IsFinal(SchedulerEvent.JobEnded end)
+    private bool IsFinal(SchedulerEvent.JobEnded end)
     {
         if (end.Fault is not { Number: var reason })
             return end.Stage == JobStage.Done;
+        // A result needs the signature of each reviewer, and a hospital signs nothing about patients it has replaced.
+        if (reason == SumFaults.ResultHeld)
+            return Scenario.Reviewers.Any(reviewer => Hospitals[reviewer].Officer.HasReplacedPatients(end.Job));
         return reason.IsAnyOf(HospitalFaults.RoundsAbovePolicy, PrivacyFaults.BudgetExhausted,
             PrivacyFaults.GrantExhausted, StudyFaults.JobRunsOnce);
     }

@@ -59,6 +59,13 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
             Approve(study.Plan.Name, study.Decisions.OfType<StudyEvent.StudyApproved>().Last().Snapshot);
     }
 
+    /// <summary>Whether the job has begun with another snapshot than its study has now.</summary>
+    public bool HasReplacedPatients(string name)
+    {
+        var book = Read();
+        return book.FindJob(name) is { } job && book.GetStudy(job).IsOutdated(job);
+    }
+
     private void Decide(StudyEntry study)
     {
         if (!study.WasApproved)
