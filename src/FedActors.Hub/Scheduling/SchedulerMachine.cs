@@ -182,7 +182,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 break;
             case SchedulerProtocol.NewestModelWanted wanted:
                 if (TryChange(State.DecideNewestModel(wanted.Job, Now), wanted.Job, fix: "", sender))
-                    AddLauncher(wanted.Job, isNew: false);
+                    AddLauncher(wanted.Job, isNew: false).AskHospitals();
                 break;
             case SchedulerProtocol.AuditWanted wanted:
                 Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
@@ -209,6 +209,9 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             if (job.IsPaused)
                 Effects.Send(launcher.Coordinator, new JobProtocol.RecordsWanted());
         }
+        // Hospitals leave each job that a question does not name. So all launchers must exist first.
+        foreach (var launcher in Unfinished)
+            launcher.AskHospitals();
         Relay.KeepPolling();
     }
 
@@ -218,7 +221,6 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             Effects.Repeat(new Look(), LookInterval);
         var launcher = new JobLauncher(this, job, isNew);
         _launchers[job] = launcher;
-        launcher.AskHospitals();
         return launcher;
     }
 
@@ -306,7 +308,9 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case Decision<SchedulerEvent>.Accepted accepted:
                 Record(accepted.Events);
                 Effects.Info("Job {Job} of {Person} is accepted", submitted.Job, submit.Job.Author);
-                AddLauncher(submitted.Job, isNew: known is null).Acknowledge(sender);
+                var launcher = AddLauncher(submitted.Job, isNew: known is null);
+                launcher.AskHospitals();
+                launcher.Acknowledge(sender);
                 break;
         }
     }

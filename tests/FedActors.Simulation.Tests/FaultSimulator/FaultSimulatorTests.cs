@@ -242,6 +242,19 @@ public sealed class FaultSimulatorTests
         Assert.That(run.Invariants.Ends[Scenario.Qualify("second")].Stage, Is.EqualTo(JobStage.Done));
     }
 
+    [Test]
+    public void No_hospital_leaves_a_running_job_because_the_hub_has_restarted()
+    {
+        var scenario = Calm with { Jobs = [Scenario.Train("first"), Scenario.Train("second")] };
+        var writes = Run(1, scenario).Writes;
+        var lines = new List<string>();
+
+        for (var write = writes / 3; write < writes / 3 + 8; write++)
+            Run(1, scenario with { FatalWrite = write }, lines.Add);
+
+        Assert.That(lines, Has.Some.Contains("hub2 starts").And.None.Contains("because the hub has ended it"));
+    }
+
     // In these runs, a restarted hub ends a job whose attempt is open.
     [Test, Category("Slow")]
     public void A_job_that_is_submitted_again_gets_no_old_answer(
