@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
@@ -13,6 +14,11 @@ public static class HubTls
     /// <summary>A hospital replaces each connection after this time. An open connection outlasts its certificate by at
     /// most this time.</summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
+
+    // A silent connection fails after 45 seconds, unless the other machine answers the probes.
+    private const int SecondsBeforeProbes = 15;
+    private const int SecondsBetweenProbes = 5;
+    private const int MostProbes = 6;
 
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
 
@@ -34,6 +40,7 @@ public static class HubTls
             AllowAutoRedirect = false,
             UseCookies = false,
             ConnectTimeout = ConnectPatience,
+            ConnectCallback = ConnectAsync,
             PooledConnectionLifetime = ConnectionLifetime,
             Proxy = new HubProxy(proxy),
             SslOptions = new SslClientAuthenticationOptions
@@ -45,5 +52,25 @@ public static class HubTls
             },
         };
         return new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+
+    // An answer may take long, so a request has no time limit. Only keep-alive probes show that the hub has vanished.
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancel);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, SecondsBeforeProbes);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, SecondsBetweenProbes);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, MostProbes);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 }
