@@ -211,7 +211,7 @@ public sealed class HospitalMachine : StateMachine
         return new StudyJudge(reader, _book, Site.Describe(Now) with { Roster = Site.Security.Roster });
     }
 
-    // The end of a job may never arrive. But before any job begins, the hub names all that are unfinished.
+    // JobClosed can get lost. But the hub names all unfinished jobs before it begins one.
     private void LeaveEndedJobs(StudyProtocol.AnswersWanted wanted)
     {
         var ended = _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Permit.Job.Hash));
