@@ -111,12 +111,8 @@ public sealed class HospitalPort : IAsyncDisposable
 
         static Socket Bind(EndPoint endpoint)
         {
-            // The system notices that a machine has vanished, and accepted connections inherit these options.
             var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 10);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+            KeepAlive.Enable(socket);
             socket.Bind(endpoint);
             return socket;
         }

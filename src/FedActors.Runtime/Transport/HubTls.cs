@@ -15,11 +15,6 @@ public static class HubTls
     /// most this time.</summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
 
-    // A silent connection fails after 45 seconds, unless the other machine answers the probes.
-    private const int SecondsBeforeProbes = 15;
-    private const int SecondsBetweenProbes = 5;
-    private const int MostProbes = 6;
-
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
 
     /// <summary>A client for a person's commands. It accepts only the hub of the person's members file.</summary>
@@ -61,10 +56,7 @@ public static class HubTls
         try
         {
             await socket.ConnectAsync(context.DnsEndPoint, cancel);
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, SecondsBeforeProbes);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, SecondsBetweenProbes);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, MostProbes);
+            KeepAlive.Enable(socket);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

@@ -221,6 +221,25 @@ public sealed class HospitalPortTests : ActorTest
         }
     }
 
+    // Without probes, a command waits for ever if the hub's machine restarts while its cable is pulled.
+    [Test]
+    [Platform(Include = "Linux")]
+    public async Task Both_ends_of_an_idle_connection_send_keep_alive_probes()
+    {
+        using var berlin = _office.Open("berlin");
+        using var http = HubTls.CreateClient(berlin, TimeProvider.System);
+
+        (await http.GetAsync(new Uri($"https://127.0.0.1:{_port.Port}/v1/nothing"))).Dispose();
+
+        Assert.That(CountProbingSockets, Is.EqualTo(2).After(30_000, 20));
+    }
+
+    // See proc_net_tcp.txt of Linux. The state 01 is "established", and the timer 02 is that of keep-alive.
+    private int CountProbingSockets() => Directory.GetFiles("/proc/net", "tcp*").SelectMany(File.ReadLines)
+        .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        .Where(cells => cells[1..3].Any(address => address.EndsWith($":{_port.Port:X4}", StringComparison.Ordinal)))
+        .Count(cells => cells[3] == "01" && cells[5].StartsWith("02", StringComparison.Ordinal));
+
     private void AcceptNextFile() => _identity.Accept(_office.Federation.Issue(TimeSpan.FromDays(90)), "office");
 
     private static async Task AssertServed(SslStream hospital) => Assert.That(
