@@ -44,7 +44,10 @@ public sealed class StudyWords(
         yield return new("What leaves", $"Masked sums over the patients, for {DescribeJobs()}, until "
             + $"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}.");
         yield return new("Guarantee", string.Join(' ', ListGuarantees()));
-        yield return new("Special risks", string.Join(' ', ListSpecialRisks(planned).DefaultIfEmpty("None.")));
+        var risks = ListSpecialRisks(planned).ToList();
+        if (AllowsExactJobs && plan.Explore.Jobs > 0)
+            risks.Add("EXPLORING: these jobs have no noise, and no officer approves them one by one.");
+        yield return new("Special risks", string.Join(' ', risks.DefaultIfEmpty("None.")));
     }
 
     public Passage DescribeData()

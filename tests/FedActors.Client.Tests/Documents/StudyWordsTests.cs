@@ -64,6 +64,20 @@ public sealed class StudyWordsTests
         Assert.That(accepted, Has.Count.GreaterThan(20));
     }
 
+    [TestCase(0, true, "None.")]
+    [TestCase(5, false, "None.")]
+    [TestCase(5, true, "EXPLORING")]
+    public void Exploring_is_a_special_risk_if_the_policy_lets_it_run(int jobs, bool allowsExactJobs, string risk)
+    {
+        var plan = MadeUpStudy.Plan([]) with { Explore = new Exploration(["regression"], jobs) };
+        var words = new StudyWords(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn)
+        {
+            AllowsExactJobs = allowsExactJobs,
+        };
+
+        Assert.That(words.Summarise("").Single(fact => fact.Name == "Special risks").Text, Does.StartWith(risk));
+    }
+
     [Test]
     public void The_dossier_is_a_valid_Word_file_that_leaves_the_judgements_blank()
     {
