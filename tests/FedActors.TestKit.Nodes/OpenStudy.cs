@@ -49,6 +49,9 @@ public sealed class OpenStudy(
     /// <summary>Whether one of the hospitals has the policy <c>without-noise = same-hospitals</c>.</summary>
     public bool NeedsAll { get; set; }
 
+    /// <summary>Whether <see cref="SubmitAsync"/> calls <see cref="ApproveAhead"/>.</summary>
+    public bool ApprovesAhead { get; set; } = true;
+
     public SignedStudy Signed => field ??= Sign();
 
     /// <summary>A job's name at the nodes.</summary>
@@ -123,7 +126,8 @@ public sealed class OpenStudy(
     public async Task SubmitAsync(string jobFile)
     {
         await ProposeAsync();
-        ApproveAhead(jobFile);
+        if (ApprovesAhead)
+            ApproveAhead(jobFile);
         var submission = Prepare(jobFile);
         var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Job), StudyJson.Options),
             jobFile, WithWeights: submission.Start is not null);

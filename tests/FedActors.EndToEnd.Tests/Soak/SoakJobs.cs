@@ -47,6 +47,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
     public void WriteFiles()
     {
         federation.Study.NeedsAll = true;
+        federation.Study.ApprovesAhead = false;
         federation.Write(job: null, "patience = 10s, management.port = off", hasLedgers: true);
         foreach (var (place, hospital) in Hospitals.Index())
         {
@@ -93,6 +94,8 @@ internal sealed class SoakJobs(ProcessFederation federation)
             if (outcome.Result is not null && Export(outcome.Name) != outcome.Result)
                 yield return $"The hub has lost the result of job {outcome.Name}.";
         }
+        if (_approvals.IsEmpty)
+            yield return "No job has waited for an officer, so the check of approvals is blind.";
         foreach (var (hospital, job) in _approvals)
         {
             if (new StudyBookFile(ReadNode(hospital).Data).Read().FindJob(job)?.Decision is not { IsApproved: true })
