@@ -67,7 +67,7 @@ internal sealed class EarlierResult
         if (kept is null || !IsProven(kept, weights.Span, terms.StartFrom!, call))
             throw new ObjectionException(DropReason.Refused, SumFaults.SecaggStartUnknown,
                 $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
-                + "with enough signatures.");
+                + "with enough signatures. A hospital that has it may be away or suspended.");
         call.Write(terms.EarlierJob!, KeptFile.Model, weights);
         new KeptResult(kept.Job, kept.Outcome, kept.Answers).Write(terms.EarlierJob!, call);
     }

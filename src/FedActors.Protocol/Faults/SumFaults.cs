@@ -36,8 +36,8 @@ public static class SumFaults
     /// result of a job that it has signed. Or the job starts from an earlier job, and no hospital has sent that job's
     /// result with enough signatures.</summary>
     /// <remedy>For a program, name the file of its start weights as <c>node.hospital.trainers.NAME.start</c>. For other
-    /// weights, add their hash to the policy's <c>allowed-starts</c>. For an earlier job, start the nodes of its
-    /// hospitals. If that job is not done, export it first.</remedy>
+    /// weights, add their hash to the policy's <c>allowed-starts</c>. For an earlier job, start or resume its
+    /// hospitals, and submit the job again. If the earlier job is not done, export it first.</remedy>
     public static readonly FaultNumber SecaggStartUnknown = new(5009, ExitCode.Failed);
 
     /// <summary>An offer has a serial that the hospital has used already. Its masks are wiped.</summary>

@@ -1,4 +1,5 @@
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
@@ -75,6 +76,10 @@ internal sealed class HospitalNode : Node, IFoldCache
     public int RunningPrograms => Root?.Children.OfType<Trainer>().Count(trainer => trainer.RunsProgram) ?? 0;
 
     public int OpenJobs => Root!.Children.OfType<Trainer>().Count();
+
+    /// <summary>Whether the hospital has signed the job's result, and has not released it.</summary>
+    public bool HoldsBack(string job) =>
+        Store.Read(job, KeptFile.Result) is [var bytes] && OutcomeJson.Read<KeptResult>(bytes)?.Hold is not null;
 
     public override string ToString() => $"{Id}";
 

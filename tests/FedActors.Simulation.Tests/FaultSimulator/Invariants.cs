@@ -397,6 +397,9 @@ internal sealed class Invariants(FaultSimulator world)
             return books.Any(book => CountSnapshots(book, study) > 1);
         if (reason == JobFaults.NoModelToStartFrom)
             return Ends.GetValueOrDefault(job.Terms.EarlierJob!)?.Stage != JobStage.Done;
+        // Faults can keep most signers from releasing a result, and the others can be away. The job then runs again.
+        if (reason == SumFaults.SecaggStartUnknown)
+            return job.Terms.EarlierJob is { } earlier && world.Hospitals.Values.Any(one => one.HoldsBack(earlier));
 
         return world.HasHadFaults && reason.IsAnyOf(
             JobFaults.TooFewHospitals, HubFaults.HospitalRequired, SumFaults.SecaggTooFew,
