@@ -1,6 +1,5 @@
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Formulas;
@@ -24,7 +23,7 @@ public static class StudyColumns
     }
 
     /// <summary>Why no officer can approve the study with these datasets; null if one can.</summary>
-    public static Fault? FindObstacle(StudyPlan study, IEnumerable<StudyProtocol.OfferedDataset> datasets)
+    public static Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets)
     {
         if (datasets.FirstOrDefault(dataset => dataset.Name == study.Dataset) is not { Columns: var columns })
             return new Fault(

@@ -35,7 +35,13 @@ public static class OperatorClient
             yield break;
         }
         await foreach (var reply in ExchangeAsync(request, node, cancel))
-            yield return node.Opener is { } opener ? await opener.CompleteAsync(reply, cancel) : reply;
+        {
+            if (request is OperatorRequest.ShowDataset { Name: var name } && reply.Document is DatasetDetails dataset
+                && node.Person is { } person)
+                yield return reply with { Document = SignedDictionary.Check(dataset, name, person.Roster) };
+            else
+                yield return node.Opener is { } opener ? await opener.CompleteAsync(reply, cancel) : reply;
+        }
     }
 
     private static OperatorReply Show(OpenResult opened, OperatorRequest.ExportJob request)

@@ -37,7 +37,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         AnswersWanted wanted => new Answered(site.Hospital, wanted.Number, [.. Judge(wanted.Requests)]),
         StudyRelayed { Study: var study } => Keep(study.Hash, book => AdmitStudy(book, study)),
         JobRelayed { Job: var job } => Keep(job.Hash, book => AdmitJob(book, job)),
-        DatasetsWanted => new DatasetsListed(site.Hospital, _studies.ListDatasets()),
+        DatasetsWanted => new DatasetsListed(
+            site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
         _ => null,
     };
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Sessions;
@@ -12,7 +11,7 @@ namespace FedActors.Hospital.Sessions;
 public sealed record SiteStudies(IStoredBook Book, StudyReader Reader, TimeProvider Clock)
 {
     /// <summary>The datasets that the hospital offers now. It may read files.</summary>
-    public Func<ImmutableArray<StudyProtocol.OfferedDataset>> ListDatasets { get; init; } = () => [];
+    public Func<ImmutableArray<OfferedDataset>> ListDatasets { get; init; } = () => [];
 
     /// <summary>Why the hospital's dictionary does not serve a study; null if it does. It may read files.</summary>
     public Func<StudyPlan, Fault?> FindObstacle { get; init; } = _ => null;

@@ -133,7 +133,7 @@ internal static class StudyCommands
         var notes = others.Select(other => PeerText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
             + $"missing or declared otherwise: {string.Join(", ", ListDifferences(usual, other))}.")).ToList();
         var document = new DatasetDetails(
-            request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, [.. notes]);
+            request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, usual.Signature, [.. notes]);
         var lines = dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(notes);
         return new OperatorReply(
             document,
@@ -232,10 +232,10 @@ internal static class StudyCommands
         var offers =
             from list in catalogue.Lists
             from dataset in list.Datasets.Where(dataset => dataset.Name == name).Take(1)
-            group (list.Hospital, dataset.Columns) by string.Join(
+            group (list.Hospital, dataset.Columns, dataset.Signature) by string.Join(
                 '\n', dataset.Columns.Select(column => $"{column}").Order());
-        var versions = offers.Select(
-            same => new DatasetVersion(name, same.First().Columns, [.. same.Select(one => one.Hospital)]));
+        var versions = offers.Select(same => new DatasetVersion(
+            name, same.First().Columns, same.First().Signature, [.. same.Select(one => one.Hospital)]));
         return [.. versions.OrderByDescending(version => version.Hospitals.Length)];
     }
 
@@ -246,6 +246,7 @@ internal static class StudyCommands
     }
 
     /// <summary>The hospitals that declare a dataset alike.</summary>
+    /// <param name="Signature">That of the first hospital, whose labels the columns have.</param>
     private sealed record DatasetVersion(
-        string Name, ImmutableArray<DeclaredColumn> Columns, ImmutableArray<HospitalId> Hospitals);
+        string Name, ImmutableArray<DeclaredColumn> Columns, Signature Signature, ImmutableArray<HospitalId> Hospitals);
 }

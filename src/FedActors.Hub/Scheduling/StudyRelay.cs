@@ -233,10 +233,14 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     private SchedulerProtocol.Datasets DescribeDatasets()
     {
-        var known = Hospitals.Members.Where(hospital => FindPartner(hospital).Datasets is not null).ToImmutableArray();
+        var known = Hospitals.Members.Where(HasSignedDatasets).ToImmutableArray();
         var lists = known.Select(hospital => new DatasetsListed(hospital, FindPartner(hospital).Datasets!.Value));
         return new SchedulerProtocol.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
     }
+
+    // A person refuses a dictionary whose signature is false, or comes from a former key.
+    private bool HasSignedDatasets(HospitalId hospital) => FindPartner(hospital).Datasets is { } datasets
+        && datasets.All(dataset => dataset.IsSignedBy(hospital, scheduler.Hub.Identity.Roster));
 
     private SchedulerProtocol.Studies DescribeStudies() =>
         new([.. scheduler.State.Proposals.GroupBy(proposal => proposal.Study.Plan.Name).Select(Describe)]);

@@ -19,8 +19,8 @@ using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
@@ -248,13 +248,13 @@ internal sealed class HospitalRole : IRole
     }
 
     // A new dataset needs no restart. Only the hospital's own log says why a file cannot be read.
-    private ImmutableArray<StudyProtocol.OfferedDataset> ListDatasets()
+    private ImmutableArray<OfferedDataset> ListDatasets()
     {
-        var offered = ImmutableArray.CreateBuilder<StudyProtocol.OfferedDataset>();
+        var offered = ImmutableArray.CreateBuilder<OfferedDataset>();
         foreach (var dataset in TryRead(() => NodeFile.Read(_plan.File).Hospital)?.Datasets ?? _hospital.Datasets)
         {
             if (TryRead(dataset.ReadDictionary) is { } dictionary)
-                offered.Add(new StudyProtocol.OfferedDataset(dataset.Name, dictionary.Entries));
+                offered.Add(new OfferedDataset(dataset.Name, dictionary.Entries));
         }
         return offered.ToImmutable();
     }

@@ -45,9 +45,6 @@ public static class StudyProtocol
     /// <summary>Hospital → scheduler. Dictionaries are public within the federation.</summary>
     public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital;
 
-    /// <summary>A dataset of a hospital, with its dictionary.</summary>
-    public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> Columns);
-
     /// <summary>What has become of a study at one hospital.</summary>
     /// <param name="JobsLeft">The exploring jobs that could still run without a decision.</param>
     /// <param name="Reviews">Whether the officer sees each result before the researchers do.</param>

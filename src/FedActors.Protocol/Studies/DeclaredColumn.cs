@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Protocol.Studies;
 
@@ -40,6 +41,14 @@ public record DeclaredColumn(string Name, ColumnType Type)
 
     public sealed override string ToString() => $"{Name}: "
         + string.Join(", ", ListKeys().Where(key => key.Value.Length > 0).Select(key => $"{key.Key} {key.Value}"));
+
+    /// <summary>Writes every key, with the labels.</summary>
+    internal void WriteTo(CanonicalWriter writer)
+    {
+        writer.Text(Name).Text(Label).Int32(Labels.Length);
+        foreach (var text in Labels.Concat(ListKeys().Values))
+            writer.Text(text);
+    }
 
     private OrderedDictionary<string, string> ListKeys() => new()
     {

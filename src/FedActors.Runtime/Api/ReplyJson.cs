@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
@@ -25,6 +26,7 @@ public static class ReplyJson
             EmbedAsStudy<SignedSnapshot>(),
             EmbedAsStudy<StudyVersion>(),
             EmbedAsStudy<Letter>(),
+            EmbedAsStudy<Signature>(),
             EmbedAsStudy<ReleasedResult>(),
             new Embedded<SignatureFile>(file => file.ToBytes(), bytes => SignatureFile.Parse(bytes)),
             new Embedded<ExportedResult>(result => result.Json, bytes => new ExportedResult(bytes)),

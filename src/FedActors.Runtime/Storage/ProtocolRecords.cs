@@ -66,7 +66,7 @@ public static class ProtocolRecords
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
         Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use"),
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held"),
-        Part<StudyProtocol.OfferedDataset>("Name", "Columns"),
+        Part<OfferedDataset>("Name", "Columns", "Signature"),
 
         Message<ResultProtocol.ResultWanted>("result-wanted/1", "Id", "Epoch"),
         Message<ResultProtocol.ResultProposed>("result-proposed/1", "Id", "Hospital", "Result"),

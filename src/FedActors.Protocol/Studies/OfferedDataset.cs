@@ -1,0 +1,27 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>A dataset of a hospital, with its dictionary. Reports print its labels, and no hospital checks the labels
+/// of a job. So the hospital signs the dictionary, or else the hub could swap two labels.</summary>
+public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> Columns)
+{
+    /// <summary>Default until the hospital has signed.</summary>
+    public Signature Signature { get; init; }
+
+    public OfferedDataset SignedBy(SiteKey key) => this with { Signature = key.Sign(Describe()) };
+
+    /// <summary>Whether this member has signed the name and every key of every column.</summary>
+    public bool IsSignedBy(HospitalId hospital, Roster roster) =>
+        roster.KeyOf(hospital)?.Verifies(Describe(), Signature) == true;
+
+    private Digest Describe()
+    {
+        using var writer = new CanonicalWriter("FA/dataset/v1").Text(Name).Int32(Columns.Length);
+        foreach (var column in Columns)
+            column.WriteTo(writer);
+        return writer.Hash();
+    }
+}
