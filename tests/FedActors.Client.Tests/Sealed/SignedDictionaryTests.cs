@@ -1,9 +1,9 @@
-using System.Security.Cryptography;
 using System.Text.Json;
 using FedActors.Client.Sealed;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
+using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 
@@ -21,8 +21,8 @@ public sealed class SignedDictionaryTests
 
     private static readonly DeclaredColumn Age = new("age", ColumnType.Number) { Unit = "years", Step = 0.1 };
 
-    private readonly SiteKey _hub = CreateKey();
-    private readonly SiteKey _berlin = CreateKey();
+    private readonly SiteKey _hub = SiteKey.Create(SecureRandomSource.Instance);
+    private readonly SiteKey _berlin = SiteKey.Create(SecureRandomSource.Instance);
 
     private Roster Roster => new(_hub.Public, [new(new HospitalId("berlin"), _berlin.Public)]);
 
@@ -61,8 +61,6 @@ public sealed class SignedDictionaryTests
 
     [Test]
     public void A_dictionary_that_the_hub_has_signed_is_refused() => AssertRefused(Reply(_hub), "ward");
-
-    private static SiteKey CreateKey() => SiteKey.Own(ECDsa.Create(ECCurve.NamedCurves.nistP256));
 
     private static DatasetDetails Reply(SiteKey signer)
     {
