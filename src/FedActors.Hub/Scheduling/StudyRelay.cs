@@ -238,7 +238,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         return new SchedulerProtocol.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
     }
 
-    // A person refuses a dictionary whose signature is false, or comes from a former key.
+    // A client refuses a false signature, and one from a former key. So the hub offers no such dictionary.
     private bool HasSignedDatasets(HospitalId hospital) => FindPartner(hospital).Datasets is { } datasets
         && datasets.All(dataset => dataset.IsSignedBy(hospital, scheduler.Hub.Identity.Roster));
 

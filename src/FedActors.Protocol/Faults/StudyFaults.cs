@@ -49,6 +49,7 @@ public static class StudyFaults
 
     /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs
     /// to another result. Or the hub has sent a dictionary that no hospital has signed.</summary>
-    /// <remedy>Do not use it. Fetch it again, and tell the federation's office if the fault stays.</remedy>
+    /// <remedy>Do not use the result or the dictionary. Fetch it again, and tell the federation's office if the fault
+    /// stays.</remedy>
     public static readonly FaultNumber SignatureWrong = new(8213, ExitCode.VerificationFailed);
 }

@@ -397,7 +397,7 @@ internal sealed class Invariants(FaultSimulator world)
             return books.Any(book => CountSnapshots(book, study) > 1);
         if (reason == JobFaults.NoModelToStartFrom)
             return Ends.GetValueOrDefault(job.Terms.EarlierJob!)?.Stage != JobStage.Done;
-        // Faults can keep most signers from releasing a result, and the others can be away. The job then runs again.
+        // After faults, only absent hospitals may have released the earlier result. The operator submits again later.
         if (reason == SumFaults.SecaggStartUnknown)
             return job.Terms.EarlierJob is { } earlier && world.Hospitals.Values.Any(one => one.HoldsBack(earlier));
 
