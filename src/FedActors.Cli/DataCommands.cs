@@ -87,7 +87,7 @@ internal static class DataCommands
     {
         var result = new Argument<string>("RESULT")
         {
-            Description = "The folder of a finished run, its model.json, or the result file of a hub.",
+            Description = "The folder of a finished run, its model.json, or an exported result file.",
         };
         var data = Optional<string[]>("--data", "FILE",
             "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "

@@ -1,7 +1,7 @@
 //  Evaluation by the hospitals
 //      Each hospital evaluates the round's model on its own patients and describes the result in whole numbers. These
-//      follow the update in the same secure sum. So the hub sees the metrics over all patients, but not those of one
-//      hospital.
+//      follow the update in the same secure sum. So the hospitals see the metrics over all patients, but not those of
+//      another hospital. The hub sees none.
 //  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
 //            BinaryCounts, ClassCounts, LabelCounts, RealCounts, SurvivalCounts. These count records.
 //            Then the MetricSums of each declared metric.

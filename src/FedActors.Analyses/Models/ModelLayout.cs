@@ -1,7 +1,7 @@
 //  The layout of a model
 //      A model is one flat vector. The layout lists the tensors in the vector, one after another, without gaps.
 //  Start:    each tensor starts with one number, most often 0, or with normal numbers of its own standard deviation.
-//            They are drawn in the order of the coordinates from SplitMix64 with the job's seed, so that hub and
+//            They are drawn in the order of the coordinates from SplitMix64 with the job's seed, so that all
 //            hospitals get the same bits.
 
 using System.Collections.Immutable;
@@ -15,7 +15,7 @@ using FedActors.Protocol.Numerics;
 namespace FedActors.Analyses.Models;
 
 /// <summary>
-/// The structure of a model, as far as the hub and hospitals need it. It follows from the plan. Only the trainer knows
+/// The structure of a model, as far as the rounds need it. It follows from the plan. Only the trainer knows
 /// what the numbers mean.
 /// </summary>
 /// <param name="Tensors">In their order in the vector.</param>

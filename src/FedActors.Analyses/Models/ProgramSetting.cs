@@ -6,7 +6,7 @@ namespace FedActors.Analyses.Models;
 
 /// <summary>
 /// One entry of <c>model.settings</c>: a number, a boolean or a short name for the hospitals' program. A value is never
-/// a path or code, so a hub can only choose among the cases that the approved program offers.
+/// a path or code, so a job can only choose among the cases that the approved program offers.
 /// </summary>
 /// <param name="Key">As the job file writes it.</param>
 /// <param name="Value">As the job file writes it.</param>

@@ -2,7 +2,7 @@
 //      Columns enter in a given order. A column is skipped if the earlier ones explain nearly all of its diagonal
 //      element. R drops aliased terms in the same order. The scale of a column does not matter.
 //  Source:   Golub, Van Loan, "Matrix Computations", 2013, 4.2.
-//  Repeats:  every platform gives the same bits. MathNet does not promise this, and hub and hospitals must agree.
+//  Repeats:  every platform gives the same bits. MathNet does not promise this, and all hospitals must agree.
 
 using FedActors.Core.Numerics;
 

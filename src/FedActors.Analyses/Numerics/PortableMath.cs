@@ -1,6 +1,6 @@
 namespace FedActors.Analyses.Numerics;
 
-/// <summary>Functions from the basic operations alone. So they give the same bits on every platform, which the hub and
+/// <summary>Functions from the basic operations alone. So they give the same bits on every platform, which
 /// the hospitals need for equal states.</summary>
 public static class PortableMath
 {

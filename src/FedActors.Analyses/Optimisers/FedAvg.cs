@@ -1,6 +1,6 @@
 //  FedAvg
 //      next = parameters + mean update, where the mean is weighted by patients.
-//  Source:   McMahan et al., AISTATS 2017, algorithm 1. Also the hub's part of FedProx: Li et al., MLSys 2020,
+//  Source:   McMahan et al., AISTATS 2017, algorithm 1. Also the global step of FedProx: Li et al., MLSys 2020,
 //            algorithm 2. The hospitals add FedProx's proximal term.
 
 using System.Numerics.Tensors;

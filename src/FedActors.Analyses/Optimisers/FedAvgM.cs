@@ -8,8 +8,8 @@ using System.Numerics.Tensors;
 
 namespace FedActors.Analyses.Optimisers;
 
-/// <summary>Federated averaging with momentum at the hub.</summary>
-/// <param name="rate">Step size at the hub, above 0.</param>
+/// <summary>Federated averaging with server momentum. Each hospital applies it to the mean update.</summary>
+/// <param name="rate">The server learning rate, above 0.</param>
 /// <param name="momentum">In [0, 1).</param>
 public sealed class FedAvgM(double rate, double momentum) : IAggregationStrategy
 {

@@ -24,10 +24,11 @@ public enum SecondMoment
 }
 
 /// <summary>
-/// Adaptive optimisers at the hub. The step of each coordinate is divided by the size of its past updates.
+/// Adaptive server optimisers. Each hospital applies them to the mean update.
+/// The step of each coordinate is divided by the size of its past updates.
 /// </summary>
 /// <param name="moment">Selects one of the three algorithms.</param>
-/// <param name="rate">Step size at the hub, above 0.</param>
+/// <param name="rate">The server learning rate, above 0.</param>
 /// <param name="beta1">In [0, 1).</param>
 /// <param name="beta2">In [0, 1).</param>
 /// <param name="tau">Degree of adaptivity, above 0.</param>

@@ -7,8 +7,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Analyses.Optimisers;
 
 /// <summary>
-/// Calculates the next model from a round's model and its opened sum. The hub commits this model, and each hospital
-/// calculates it again before it trains on it. All steps are in IEEE double precision, element by element, so that both
+/// Calculates the next model from a round's model and its opened sum. Each hospital calculates this model itself,
+/// and the hub never sees it. All steps are in IEEE double precision, element by element, so that all hospitals
 /// get the same bytes. The strategy sees one block at a time, because a large model has no room for a copy in doubles.
 /// It never sees running statistics.
 /// </summary>

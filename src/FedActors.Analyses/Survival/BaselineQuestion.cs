@@ -63,8 +63,8 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
 public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> Weights) : Question
 {
     // A row with a larger score is left out. No real patient has e^30 times the usual hazard, and such a row would make
-    // the risks of all other patients nearly 0. The hospital must not refuse instead: the hub chooses the weights, so a
-    // refusal would tell the hub about one patient.
+    // the risks of all other patients nearly 0. The hospital must not refuse instead: a job or a lying hospital can
+    // choose the weights, so a refusal would reveal one patient.
     private const double LargestScore = 30;
 
     private static readonly double[] Ends =

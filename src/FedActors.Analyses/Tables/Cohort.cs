@@ -189,7 +189,7 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
         foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
             notes.Add($"All patients of {empty.Hospital} are held out, so {empty.Hospital} does not train.");
-        // The hub chooses the held-out share. A node's refusal would tell it something about the patients.
+        // The job chooses the held-out share. A node's refusal would reveal something about the patients.
         var mayBeEmpty = only is not null && roles.HeldOutColumn is null && holdout.Share is not null;
         var training = records.Where(Stays).OrderBy(one => one.Hospital).ToImmutableArray();
         if (training.IsEmpty)

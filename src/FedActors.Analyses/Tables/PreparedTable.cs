@@ -204,7 +204,7 @@ public static class PreparedTable
         }
     }
 
-    // The hub chooses centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
+    // A job can set centre and scale. If one patient's value could overflow, the refusal would reveal this patient.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static double Scaled(double number, double centre, double scale)
     {

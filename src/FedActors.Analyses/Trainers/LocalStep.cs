@@ -87,7 +87,7 @@ public static class LocalStep
 
     /// <summary>
     /// The number of equal parts, 1 to 64, in which a linear regression takes a step so that the step does not diverge.
-    /// A rate that would need more parts is a mistake in the job. The step then stays whole, and the hub warns.
+    /// A rate that would need more parts is a mistake in the job. The step then stays whole, and the result warns.
     /// </summary>
     /// <param name="curvature">The largest curvature of the hospital's loss.</param>
     public static int Parts(double rate, double curvature) =>

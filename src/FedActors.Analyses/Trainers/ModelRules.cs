@@ -28,7 +28,7 @@ public static class ModelRules
             .Concat(CheckEvaluation(job));
     }
 
-    /// <summary>A hub refuses a program's job that names no version. A hospital runs only approved versions anyway.
+    /// <summary>A program's job must name a version. A hospital runs only approved versions anyway.
     /// </summary>
     public static IEnumerable<Fault> CheckVersion(ModelPlan model)
     {

@@ -17,7 +17,7 @@ public enum Algorithm
 public sealed record TrainingPlan(
     [Setting("How updates become the next model. fedavg: local gradient steps, averaged by patients. fedprox: the "
         + "same, held near the round's model. fedavgm, fedadam, fedyogi, fedadagrad: the mean update drives an "
-        + "optimiser at the coordinator. newton: the exact fit of a regression, as with pooled data. See "
+        + "optimiser at each hospital. newton: the exact fit of a regression, as with pooled data. See "
         + "docs/strategies.md. A regression without noise has the default newton.")]
     Algorithm Algorithm = Algorithm.FedAvg,
     [Setting("Rounds of training. newton stops as soon as it has converged; its default limit is 500. The recipe for "
@@ -49,7 +49,7 @@ public sealed record TrainingPlan(
         Maximum = 1e6)]
     public double ProximalMu { get; init; } = 0.01;
 
-    [Setting("Step of the coordinator, above 0: fedavgm, fedadam, fedyogi, fedadagrad. auto is 1 for fedavgm, else "
+    [Setting("Size of the global step, above 0: fedavgm, fedadam, fedyogi, fedadagrad. auto is 1 for fedavgm, else "
         + "0.1.", Default = "auto", Minimum = 1e-9, Maximum = 1e6, Word = "auto")]
     public double ServerLearningRate { get; init; }
 
@@ -68,7 +68,7 @@ public sealed record TrainingPlan(
         + "each coordinate.", Minimum = 1e-12, Maximum = 1e6)]
     public double Tau { get; init; } = 0.001;
 
-    /// <summary>The coordinator's step. It alone sets the length of an adaptive step, so the adaptive algorithms have
+    /// <summary>The global step size. It alone sets the length of an adaptive step, so the adaptive algorithms have
     /// a smaller default.</summary>
     public double ChooseServerRate()
     {

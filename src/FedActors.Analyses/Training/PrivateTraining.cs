@@ -1,6 +1,7 @@
 //  How a hospital's update gets its noise
 //      patient-local:        several steps w -= rate * (noisy gradient + (l2 / N) w). Each sum has the whole noise.
-//      patient-distributed:  one sum with this hospital's share of the noise, as integers. The hub takes the step.
+//      patient-distributed:  one sum with this hospital's share of the noise, as integers.
+//                            Each hospital takes the step from the opened sum.
 //      hospital:             the whole update, clipped to half of the clip, with a share of the noise.
 //      NoisySum makes each sum. It is divided by the public rate times the public number of patients.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;

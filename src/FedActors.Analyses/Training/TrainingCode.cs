@@ -6,7 +6,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
-/// <summary>Chooses the code of a training's updates. The hub and all hospitals get the same result.</summary>
+/// <summary>Chooses the code of a training's updates. All hospitals get the same result.</summary>
 public static class TrainingCode
 {
     // Rounding then changes a hospital's update by at most 2^-23: one step of a weight near 1 in binary32.

@@ -29,7 +29,7 @@ public static class TrainingFaults
     /// rounds of this job counted fewer patients than the job has, although no hospital dropped out. So a large
     /// hospital probably has too little weight, and the model differs from that of pooled data. The same warning
     /// appears if a hospital has left the federation, or if <c>job.patients</c> is too large. A simulation raises the
-    /// cap by itself, but a hub does not know the size of any hospital. <c>newton</c> has no cap.</summary>
+    /// cap by itself, but no real node knows the size of another hospital. <c>newton</c> has no cap.</summary>
     /// <remedy>Submit the job under another name, with <c>secure-aggregation { ring-bits = 64, weight-cap = N }</c>. N
     /// must be at least the number of training records at the largest hospital.</remedy>
     public static readonly FaultNumber WeightCapped = new(4032, ExitCode.Done);

@@ -9,7 +9,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Training;
 
 /// <summary>
-/// A hospital's limits on the settings that shape its update. Without limits, the hub could choose settings that make
+/// A hospital's limits on the settings that shape its update. Without limits, a job could choose settings that make
 /// an update reveal more about patients than training needs.
 /// </summary>
 /// <param name="Algorithms">The allowed algorithms.</param>

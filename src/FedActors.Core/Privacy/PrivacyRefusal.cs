@@ -129,7 +129,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
         "Let the hospital's query return a column with this name, or remove job.privacy.patient-id.");
 
     /// <summary>The offered plan cannot give its privacy guarantee.</summary>
-    /// <param name="Fault">The first error in the plan. An honest hub reports it when the job is submitted.</param>
+    /// <param name="Fault">The first error in the plan.</param>
     public sealed record PlanFaulty(Fault Fault) : PrivacyRefusal(Fault.Number, Fault.What, Fault.Fix);
 
     /// <summary>The job adds no noise, and this hospital has no policy that allows it.</summary>

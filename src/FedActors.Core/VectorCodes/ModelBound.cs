@@ -3,7 +3,7 @@ using System.Numerics.Tensors;
 namespace FedActors.Core.VectorCodes;
 
 /// <summary>
-/// Limits the size of a model's numbers. The hub ends a job if its next model is over the limit. A hospital refuses to
+/// Limits the size of a model's numbers. A job ends if its next model is over the limit. A hospital refuses to
 /// train on such a model, because with very large weights a single patient can decide whether training fails. The limit
 /// is public, and checking it needs no patient data.
 /// </summary>

@@ -227,7 +227,7 @@ public sealed class ProgramTrainer : IPatientGradients
     private Fault? FindMissingFiles() => _all.MayQuote ? _patients.MissingFiles() : _all.WithAllRows().MissingFiles();
 
     // Most programs fail without training patients, and the count of failures would tell of this hospital. With noise,
-    // the hub gets no such count.
+    // the sum holds no such count.
     private bool HasNobody(ProgramJob job) => _patients.Trained == 0 && !job.HasNoise;
 
     private ProgramTask PlanTest(ReadOnlyMemory<byte> model) => new(Job, TaskKind.Test, Round: 0, Seed: 0, model);

@@ -289,7 +289,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
 
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
         "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
-            + "job.secure-aggregation.range. The job has noise, so the hub does not get this warning",
+            + "job.secure-aggregation.range. The job has noise, so the researcher does not get this warning",
         TrainingFaults.UpdatesShortened.Code(), site.Hospital, id, PeerText.Safe(tensor));
 
     private void LogCharge(Offer offer, PrivacyLedger ledger)

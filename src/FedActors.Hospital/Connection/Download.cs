@@ -6,7 +6,8 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// A model or an open sum that a hospital is receiving. The bytes go straight to their final place in memory. A slow or
+/// A file that a hospital is receiving, such as start weights or a sealed sum.
+/// The bytes go straight to their final place in memory. A slow or
 /// interrupted download is also saved in a file, so that it continues after a restart. Not thread-safe.
 /// </summary>
 public sealed class Download

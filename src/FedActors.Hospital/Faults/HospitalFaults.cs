@@ -94,7 +94,7 @@ public static class HospitalFaults
     /// <remedy>Find out which machine has the wrong time and set its clock. Run chrony or systemd-timesyncd.</remedy>
     public static readonly FaultNumber ClockOff = new(7099, ExitCode.Refused);
 
-    /// <summary>A hospital asked the hub for a model that the hub had not offered recently, or sent an update that the
+    /// <summary>A hospital asked the hub for a file that the hub had not offered recently, or sent an update that the
     /// hub did not expect. Or the hospital no longer has the update that the hub requests. Nothing was
     /// transferred.</summary>
     /// <remedy>Nothing, if this happens once: the round is over, or a node has restarted. If it returns, another party

@@ -55,7 +55,7 @@ public static class PolicyRules
         if (policy is null)
             return round.Run.Job.HasNoise ? new PrivacyRefusal.PolicyMissing() : null;
 
-        // An honest hub never offers such a job. Its noise may not protect anyone, even if the policy allows it.
+        // The noise of a faulty plan may not protect anyone, even if the policy allows it.
         if (FindNoiseFault(round) is { } fault)
             return new PrivacyRefusal.PlanFaulty(fault with { Where = $"offer: job.privacy.{fault.Where}" });
         return FindRefusal(CheckRound(policy, round));

@@ -24,7 +24,7 @@ public static class NodeMetrics
 
     private static readonly Counter<long> Traffic = Meter.CreateCounter<long>(
         "fedactors.round.traffic", "By",
-        "Models to hospitals (down) and updates from hospitals (up) in committed rounds.");
+        "Sealed sums to hospitals (down) and updates from hospitals (up) in committed rounds.");
 
     private static readonly Histogram<double> PhaseDuration = Meter.CreateHistogram(
         "fedactors.round.phase.duration", "s", "How long each phase of a round took.", null,

@@ -16,7 +16,7 @@ public enum NodeRole { Hub = 1, Hospital = 2 }
 /// <param name="File">The path that faults name.</param>
 /// <param name="Data">The folder of the journal and the other records.</param>
 /// <param name="Identity">The folder of the private key and the members file.</param>
-/// <param name="Storage">The database for the journal and the models.</param>
+/// <param name="Storage">The database for the journal, and for a hub's sealed sums and encrypted results.</param>
 /// <param name="Hub">Null for a hospital.</param>
 /// <param name="Hospital">Null for a hub.</param>
 public sealed record NodePlan(

@@ -13,7 +13,7 @@ public enum WithoutNoise
 
     /// <summary>
     /// The hospital signs any valid survivor set. The difference of two sums over different hospitals can reveal an
-    /// update, so the hospital must trust the hub.
+    /// update, so the hospital must trust the study's other hospitals and its researchers.
     /// </summary>
     AnyHospitals = 3,
 }

@@ -190,7 +190,7 @@ public sealed record PrivacySummary(
         yield return "The fact that a hospital took part, and its public, rounded number of patients.";
         yield return "Insiders at a hospital, faulty or malicious training, and the duration of a step.";
         if (shares > 1)
-            yield return "A coordinator that breaks the protocol: the hospitals share the noise, and the bound holds "
+            yield return "Too many hospitals that help the hub: the hospitals share the noise, and the bound holds "
                 + $"only if each sum includes {shares} honest hospitals.";
         yield return "The choice of settings: epsilon does not include a search for settings on patient data.";
     }

@@ -138,7 +138,7 @@ public static class RuntimeFaults
     public static readonly FaultNumber KeyUsedTwice = new(7041, ExitCode.BadInput);
 
     /// <summary>Two nodes use different versions of the protocol, so they begin no session. A hospital keeps trying. If
-    /// the other node is an aggregator, the leading node opens the sums itself.</summary>
+    /// the other node is an aggregator, the leading node adds the sealed vectors itself.</summary>
     /// <remedy>Install the same version of FedActors on all nodes.</remedy>
     public static readonly FaultNumber PeerOfAnotherVersion = new(7042, ExitCode.BadInput);
 

@@ -60,7 +60,7 @@ public static class HubCluster
     public static IEnumerable<string> RolesOf(Member node) =>
         node.Roles.Where(role => !role.StartsWith(HospitalsAt, StringComparison.Ordinal));
 
-    /// <summary>The actor on a hub's node that opens secure sums for the leader.</summary>
+    /// <summary>The actor on a hub's node that adds sealed vectors for the leader.</summary>
     public static IActorRef AggregatorsOf(Address node, ActorSystem hub) =>
         ((ExtendedActorSystem)hub).Provider.ResolveActorRef($"{node}/user/{AggregatorsName}");
 

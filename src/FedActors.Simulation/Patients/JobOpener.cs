@@ -176,7 +176,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         return earlier;
     }
 
-    // Completes the job as a hub does. A job that leaves the scales of its inputs open gets those of the earlier model.
+    // A job that leaves the scales of its inputs open gets those of the earlier model.
     private AnalysisRun StartFrom(ModelPlan earlier, GlobalModel weights, AnalysisRun run)
     {
         var model = TrainKind.Bind(run.Job).Model;

@@ -52,7 +52,7 @@ public class PreparationStatisticsTests
     }
 
     [Test]
-    public void The_model_of_a_hub_gets_the_share_of_positive_patients_as_its_threshold()
+    public void A_federated_model_gets_the_share_of_positive_patients_as_its_threshold()
     {
         using var files = new PatientFiles();
         var table = files.Read("SELECT range AS x, range < 37 AS ill FROM range(300)");

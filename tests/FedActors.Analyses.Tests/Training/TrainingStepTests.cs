@@ -4,7 +4,7 @@ using FedActors.Core.VectorCodes;
 
 namespace FedActors.Analyses.Tests.Training;
 
-/// <summary>The hub and the hospitals remember a trained model only if a step names it.</summary>
+/// <summary>The hospitals remember a trained model only if a step names it.</summary>
 public sealed class TrainingStepTests
 {
     [TestCase(Algorithm.FedAvg)]

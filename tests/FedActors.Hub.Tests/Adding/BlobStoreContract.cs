@@ -25,7 +25,7 @@ internal static class BlobStoreContract
         Put("b", 5, 2);
         AssertKept(2, 3, 4, 5);
 
-        // A hub that is killed before a commit resumes from the previous model, and may compute a different next one.
+        // A hub that is killed before a commit resumes from the previous sum, and may add a different next one.
         store.GracefulStop(TimeSpan.FromSeconds(10)).Wait(TimeSpan.FromSeconds(10));
         store = test.Sys.ActorOf(BlobStore.Props(database));
         Put("b", 6, 2);
