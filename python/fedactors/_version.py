@@ -1,1 +1,2 @@
-VERSION = "2.0.0"
+# 3.0.0-preview, as Python spells it (PEP 440).
+VERSION = "3.0.0rc0"
