@@ -1,8 +1,8 @@
 namespace FedActors.Cli.Tests;
 
 /// <summary>The folder <c>2.0.0</c> holds a result that real nodes of that version signed, for made-up patients. Never
-/// change or regenerate its files.</summary>
-public sealed class FrozenResultTests
+/// change or regenerate its files. When the format changes, raise its version and expect a refusal here.</summary>
+public sealed class VersionTwoResultTests
 {
     private const string Fingerprint = "0a8a3cff3512648cb0828f3ea25a2e5d03a7f983381d29ceac20c5428a2bcec5";
 
