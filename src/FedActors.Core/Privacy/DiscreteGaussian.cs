@@ -10,6 +10,7 @@
 //  Error:    none, given independent random bits: integers and fractions decide every draw.
 //  Proof:    DiscreteGaussian.md
 
+using System.Collections.Concurrent;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Numerics;
@@ -31,6 +32,11 @@ public sealed class DiscreteGaussian
     // Only one block in 200 has more marks.
     private const int MarksAtOnce = 4;
 
+    // A job needs about ten tables. These take ten megabytes.
+    private const int MostShared = 64;
+
+    private static readonly ConcurrentDictionary<Rational, Lazy<DiscreteGaussian>> Shared = [];
+
     private readonly DyadicTable _table;
     private readonly int _scaleBits;
     private readonly UInt128 _numeratorScale;
@@ -43,11 +49,7 @@ public sealed class DiscreteGaussian
     public DiscreteGaussian(Rational variance)
     {
         variance = variance.Reduced();
-        if (variance.Numerator * 1000 < variance.Denominator || variance.Numerator > variance.Denominator << 70
-            || variance.Denominator > 1 << 20)
-            throw new ArgumentOutOfRangeException(
-                nameof(variance), $"{variance}",
-                "The variance must be from 1/1000 to 2^70, with a denominator of at most 2^20.");
+        RequireInRange(variance);
         Variance = variance;
         // The small Gaussian's sigma^2 is at least 2^11 and below 2^13. A smaller sigma^2 is used as it is.
         while (variance.Numerator >= variance.Denominator << 2 * _scaleBits + 13)
@@ -68,6 +70,24 @@ public sealed class DiscreteGaussian
     /// <summary>The table for x. The value 2 x means that x is kept for every y. The value 2 x + 1 means that x must be
     /// tested with y.</summary>
     internal DyadicTable Table => _table;
+
+    /// <summary>The sampler that this process shares for a variance, so that its tables are built once.</summary>
+    internal static DiscreteGaussian GetShared(Rational variance)
+    {
+        if (Shared.Count >= MostShared)
+            Shared.Clear();
+        return Shared.GetOrAdd(variance, key => new(() => new DiscreteGaussian(key))).Value;
+    }
+
+    /// <summary>Checks a variance as the constructor does, but builds no table.</summary>
+    internal static void RequireInRange(Rational variance)
+    {
+        if (variance.Numerator * 1000 < variance.Denominator || variance.Numerator > variance.Denominator << 70
+            || variance.Denominator > 1 << 20)
+            throw new ArgumentOutOfRangeException(
+                nameof(variance), $"{variance}",
+                "The variance must be from 1/1000 to 2^70, with a denominator of at most 2^20.");
+    }
 
     /// <summary>Overwrites <paramref name="noise"/> with independent random numbers.</summary>
     public void Fill(IRandomSource random, Span<long> noise)

@@ -30,7 +30,7 @@ public sealed class NoisyGrid
 
     private const int MostSigmaBits = 34;
 
-    private readonly DiscreteGaussian _noise;
+    private readonly Rational _variance;
     private readonly double _unitsPerOne;
 
     /// <param name="dimension">Number of coordinates, at least 1.</param>
@@ -68,7 +68,8 @@ public sealed class NoisyGrid
                     $"A share of the noise is {ShareSigma:0.##} grid units, but must be at least {LeastShare}."),
                 "noise-multiplier",
                 "Use more noise, a smaller minimum-survivors, ring-bits = 64, or a smaller weight-cap."));
-        _noise = new DiscreteGaussian(variance.CeilingTo(1 << 20));
+        _variance = variance.CeilingTo(1 << 20);
+        DiscreteGaussian.RequireInRange(_variance);
     }
 
     /// <summary>Number of coordinates.</summary>
@@ -120,7 +121,7 @@ public sealed class NoisyGrid
     }
 
     /// <summary>The random numbers for all releases of one charge.</summary>
-    public NoiseStream Open(IRandomSource random) => new(_noise, random, Dimension);
+    public NoiseStream Open(IRandomSource random) => new(DiscreteGaussian.GetShared(_variance), random, Dimension);
 
     internal void Release(ReadOnlySpan<double> sum, int mostUnits, NoiseStream noise, Span<long> released)
     {
