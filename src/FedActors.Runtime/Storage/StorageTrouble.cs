@@ -28,7 +28,7 @@ public sealed class StorageTrouble : IExtension
     {
         // An open circuit breaker repeats the failure that opened it.
         if (_fault is null || cause.GetBaseException() is not OpenCircuitException)
-            _fault = FaultOf(cause.GetBaseException());
+            _fault = FaultOf(cause);
     }
 
     /// <summary>Records that a write succeeded.</summary>
@@ -42,7 +42,21 @@ public sealed class StorageTrouble : IExtension
     }
 
     /// <summary>The fault that operators see for a failed database.</summary>
-    public static Fault FaultOf(Exception cause) => cause switch
+    public static Fault FaultOf(Exception failure)
+    {
+        var faults = ListCauses(failure).Select(Classify).ToList();
+        return faults.Find(fault => fault.Number != FileFaults.JournalFailed) ?? faults[0];
+    }
+
+    // The innermost come first. There are several if a write has failed, and then its rollback too.
+    private static IEnumerable<Exception> ListCauses(Exception failure) => failure switch
+    {
+        AggregateException several => several.InnerExceptions.SelectMany(ListCauses).Append(failure),
+        { InnerException: { } inner } => ListCauses(inner).Append(failure),
+        _ => [failure],
+    };
+
+    private static Fault Classify(Exception cause) => cause switch
     {
         SqliteException { SqliteErrorCode: SqliteFull }
             or PostgresException { SqlState: PostgresErrorCodes.DiskFull } => Full,

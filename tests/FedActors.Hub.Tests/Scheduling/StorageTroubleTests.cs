@@ -27,6 +27,17 @@ public sealed class StorageTroubleTests : ActorTest
     }
 
     [Test]
+    public void A_server_that_dies_within_a_transaction_counts_as_unreachable()
+    {
+        var lost = new Npgsql.NpgsqlException("Exception while reading from stream", new EndOfStreamException());
+        var trouble = StorageTrouble.Of(Sys);
+
+        trouble.Begin(new AggregateException(new ObjectDisposedException("NpgsqlTransaction"), lost));
+
+        Assert.That(trouble.Now?.Number, Is.EqualTo(PeerFaults.DatabaseUnreachable));
+    }
+
+    [Test]
     public void The_first_cause_is_reported_until_a_write_succeeds()
     {
         var trouble = StorageTrouble.Of(Sys);
