@@ -35,7 +35,9 @@ public static class Certificates
         // Windows refuses a key that exists only in memory (dotnet/runtime issue 114640). Loading PKCS #12 gives the
         // key a place. All systems take this way, so that the tests cover it.
         using var joined = certificate.CopyWithPrivateKey(key);
-        var bytes = joined.Export(X509ContentType.Pkcs12);
+        // These bytes have no password, and stay in memory. The default of 2,000 iterations would protect nothing.
+        var protection = new PbeParameters(PbeEncryptionAlgorithm.TripleDes3KeyPkcs12, HashAlgorithmName.SHA1, 1);
+        var bytes = joined.ExportPkcs12(protection, password: null);
         try
         {
             return X509CertificateLoader.LoadPkcs12(bytes, password: null);

@@ -33,9 +33,12 @@ public class SqliteDatabase : StateDatabase
     {
         var settings = new SqliteConnectionStringBuilder { DataSource = path, DefaultTimeout = 120 };
         var database = new SqliteDatabase(settings.ToString());
-        // This process may have used a file of this name before. A pooled connection would still read the old file.
-        using (var earlier = new SqliteConnection(database.ConnectionString))
+        if (!File.Exists(path))
+        {
+            // This process may have used a file of this name before. A pooled connection would still read that file.
+            using var earlier = new SqliteConnection(database.ConnectionString);
             SqliteConnection.ClearPool(earlier);
+        }
         try
         {
             JournalFormat.CheckFile(path);
