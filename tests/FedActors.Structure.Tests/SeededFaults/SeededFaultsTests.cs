@@ -32,6 +32,9 @@ public class SeededFaultsTests
 
     private readonly Dictionary<string, byte[]> _images = [];
 
+    // All faults share one load context, so the runtime compiles its code once.
+    private BrokenBuild Build => field ??= new BrokenBuild(_images);
+
     private static string Page =>
         Path.Combine(Checkout.Root, "tests", "FedActors.Structure.Tests", "SeededFaults", "SeededFaults.md");
 
@@ -49,7 +52,8 @@ public class SeededFaultsTests
             source.Files.Select(file => $"{source.Project}/{file.FilePath}");
     }
 
-    [Test, Order(1)]
+    // This runs last. So it also shows that no fault has left something behind that turns later tests red.
+    [Test]
     public void The_unbroken_code_is_green()
     {
         // The fault simulator takes minutes, and its own project runs it on the unbroken code.
@@ -60,6 +64,7 @@ public class SeededFaultsTests
         Assert.That(results.Sum(result => result.FailCount), Is.Zero, string.Join('\n', results.Select(Messages)));
     }
 
+    [Order(1)]
     [TestCaseSource(nameof(ListDirectFaults))]
     [TestCaseSource(nameof(ListSimulatedFaults), Category = "ManyRuns")]
     public void A_broken_rule_turns_its_test_red(Fault fault)
@@ -142,16 +147,11 @@ public class SeededFaultsTests
     // One result for each assembly that has some of these tests.
     private List<ITestResult> RunAgainst(int fault, string[] tests)
     {
-        var context = new BrokenBuild(_images, fault);
-        try
-        {
-            var assemblies = TestAssemblies.Select(name => context.LoadFromAssemblyName(new AssemblyName(name)));
-            return [.. assemblies.Select(assembly => Run(assembly, tests)).OfType<ITestResult>()];
-        }
-        finally
-        {
-            context.Unload();
-        }
+        foreach (var broken in _images.Keys.Select(Load))
+            broken.GetType("Seeded")!.GetField("Fault")!.SetValue(null, fault);
+        return [.. TestAssemblies.Select(name => Run(Load(name), tests)).OfType<ITestResult>()];
+
+        Assembly Load(string name) => Build.LoadFromAssemblyName(new AssemblyName(name));
     }
 
     private static ITestResult? Run(Assembly assembly, string[] tests)
@@ -236,8 +236,7 @@ public class SeededFaultsTests
     }
 
     // Loads the broken projects, and all of ours that may use them. Libraries such as NUnit are shared with this process.
-    private sealed class BrokenBuild(Dictionary<string, byte[]> images, int fault)
-        : AssemblyLoadContext("broken", isCollectible: true)
+    private sealed class BrokenBuild(Dictionary<string, byte[]> images) : AssemblyLoadContext("broken")
     {
         protected override Assembly? Load(AssemblyName name)
         {
@@ -245,10 +244,7 @@ public class SeededFaultsTests
                 return null;
             if (!images.TryGetValue(name.Name, out var image))
                 return LoadFromAssemblyPath(Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll"));
-
-            var broken = LoadFromStream(new MemoryStream(image));
-            broken.GetType("Seeded")!.GetField("Fault")!.SetValue(null, fault);
-            return broken;
+            return LoadFromStream(new MemoryStream(image));
         }
     }
 }
