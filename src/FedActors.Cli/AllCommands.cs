@@ -1,6 +1,7 @@
 using System.CommandLine;
 using FedActors.Client.JobFiles;
 using FedActors.Simulation.Patients;
+using FedActors.Simulation.Rehearsals;
 using FedActors.Simulation.Runs;
 
 namespace FedActors.Cli;
@@ -20,7 +21,8 @@ internal sealed class AllCommands
 
     private readonly CommandShell _shell;
 
-    public AllCommands(Terminal terminal, Simulate simulate)
+    /// <param name="startNode">Null: each node of a rehearsal is a process.</param>
+    public AllCommands(Terminal terminal, Simulate simulate, NodeStarter? startNode = null)
     {
         var json = CommandShell.Json();
         var root = new RootCommand(
@@ -28,7 +30,7 @@ internal sealed class AllCommands
         {
             json,
             SimulateCommand.Create(terminal, simulate, json),
-            RehearseCommand.Create(terminal, json),
+            RehearseCommand.Create(terminal, startNode ?? NodeProcess.Start, json),
             DemoCommand.Create(terminal, json),
             ConsoleCommand.Create(terminal, json),
             DataCommands.Data(terminal, json),

@@ -10,7 +10,7 @@ namespace FedActors.Cli;
 /// <summary><c>fedactors rehearse</c>: runs a simulation's job on real nodes.</summary>
 internal static class RehearseCommand
 {
-    public static Command Create(Terminal terminal, Option<bool> json)
+    public static Command Create(Terminal terminal, NodeStarter startNode, Option<bool> json)
     {
         var file = new Argument<string>("JOB.conf")
         {
@@ -51,6 +51,7 @@ internal static class RehearseCommand
                 await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress())
                 {
                     Proxy = parsed.GetValue(proxy),
+                    StartNode = startNode,
                 };
                 var result = await rehearsal.RunAsync(cancel);
                 terminal.Answer(parsed.GetValue(json), result, () => Print(result, terminal.OutputText));

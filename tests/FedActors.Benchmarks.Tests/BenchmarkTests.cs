@@ -7,7 +7,6 @@ namespace FedActors.Benchmarks.Tests;
 [Category("Slow")]
 public sealed class BenchmarkTests
 {
-    [TestCase("medianRoundSeconds", "round --hospitals 3 --parameters 31 --rounds 5")]
     [TestCase("noisyRatio", "training --model logistic-regression --dp")]
     [TestCase("clientsPerCpuSecond", "simulation --hospitals 20 --rounds 2 --model mlp")]
     public async Task A_benchmark_prints_its_figures_as_json(string figure, string command)

@@ -59,7 +59,7 @@ internal sealed class NodeRoundBench(int hospitals, int parameters, int rounds)
         }
     }
 
-    private void Observe(LocalFederation federation, NodeProcess node, string line)
+    private void Observe(LocalFederation federation, LocalNode node, string line)
     {
         if (node.Name != LocalFederation.Hub
             || Regex.Match(line, @"Round (\d+) is committed") is not { Success: true } commit)

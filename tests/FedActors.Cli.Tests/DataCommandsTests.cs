@@ -142,8 +142,7 @@ public sealed class DataCommandsTests
             job { name = days, target { time = days, event = died }, model.kind = cox, training.rounds = 2
               data.query = "SELECT 'h' || range % 3 AS hospital, range % 7 AS x, range / 4 AS days, range % 2 AS died FROM range(400)" }
             """);
-        // In this process, SQLite's pool would keep the deleted journal open.
-        string Simulate(int horizon) => Fedactors.Run(
+        string Simulate(int horizon) => Fedactors.RunHere(
             "simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.evaluation.horizon={horizon}").Error;
         Assert.That(Simulate(1825), Does.Contain("risk until time 90 instead"));
         Assert.That(Simulate(28), Does.Not.Contain("instead"));

@@ -47,7 +47,7 @@ public sealed class OperatorCommandsTests
             Assert.That(Done("config", "validate", node), Does.Contain("is a valid node file"));
             Assert.That(Done("doctor", "--config", node), Does.EndWith("Ready.\n"));
             var at = $"127.0.0.1:{management}";
-            Assert.That(Fedactors.Run("job", "list", "--node", at).ExitCode, Is.EqualTo(5),
+            Assert.That(Fedactors.RunHere("job", "list", "--node", at).ExitCode, Is.EqualTo(5),
                 "The hub is not running yet.");
 
             using var hub = new Fedactors.RunningProcess(
@@ -59,7 +59,7 @@ public sealed class OperatorCommandsTests
                     listens.Set();
             };
             Assert.That(listens.Wait(TimeSpan.FromSeconds(60))
-                || Fedactors.Run("job", "list", "--node", at).ExitCode == 0, Is.True);
+                || Fedactors.RunHere("job", "list", "--node", at).ExitCode == 0, Is.True);
 
             var job = At("job.conf");
             File.WriteAllText(job, $$"""
@@ -79,8 +79,8 @@ public sealed class OperatorCommandsTests
                 """);
             Done(["study", "propose", At("study.conf"), .. rita]);
             string[] submit = ["job", "submit", job, "--study", "trial"];
-            Assert.That(Fedactors.Run([.. submit, "--node", at]).Error, Does.StartWith("FA-7206"));
-            Assert.That(Fedactors.Run([.. submit, .. rita]).Error,
+            Assert.That(Fedactors.RunHere([.. submit, "--node", at]).Error, Does.StartWith("FA-7206"));
+            Assert.That(Fedactors.RunHere([.. submit, .. rita]).Error,
                 Does.Contain("job.data.query is not sent").And.Contain("job.where"));
             Assert.That(JobFile.Open(job, []).Compile().Settings, Does.Not.Contain("secret"));
             Assert.That(
@@ -91,16 +91,16 @@ public sealed class OperatorCommandsTests
             Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job trial.small waits for hospitals"));
             Assert.That(Done("cluster", "show", "--node", at), Does.Contain($"127.0.0.1:{port}"));
             Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
-            Assert.That(Fedactors.Run("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),
+            Assert.That(Fedactors.RunHere("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),
                 "The job has not begun.");
             Assert.That(Done("job", "abort", "small", "--reason", "a trial", "--node", at),
                 Does.Contain("will end. If a round is open"));
             Assert.That(Done("rounds", "watch", "--node", at), Does.Contain("Job trial.small: aborted, a trial"));
-            var (exit, _, error) = Fedactors.Run("job", "show", "other", "--node", at);
+            var (exit, _, error) = Fedactors.RunHere("job", "show", "other", "--node", at);
             Assert.That(exit, Is.EqualTo(4));
             Assert.That(error, Does.StartWith("FA-7093").And.Contain("The jobs are: trial.small."));
-            Assert.That(Fedactors.Run("job", "list", "--node", "here").ExitCode, Is.EqualTo(4));
-            Assert.That(Fedactors.Run("audit", "verify", "--link", "00", "--node", at).ExitCode, Is.EqualTo(4));
+            Assert.That(Fedactors.RunHere("job", "list", "--node", "here").ExitCode, Is.EqualTo(4));
+            Assert.That(Fedactors.RunHere("audit", "verify", "--link", "00", "--node", at).ExitCode, Is.EqualTo(4));
             Environment.SetEnvironmentVariable("FEDACTORS_NODE", at);
             Assert.That(Done("job", "list"), Does.Contain("small").And.Contain("aborted"));
         }
@@ -201,7 +201,7 @@ public sealed class OperatorCommandsTests
 
     private static string Done(params string[] arguments)
     {
-        var (exit, output, error) = Fedactors.Run(arguments);
+        var (exit, output, error) = Fedactors.RunHere(arguments);
         Assert.That(exit, Is.Zero, $"{string.Join(' ', arguments)}\n{output}{error}");
         return output;
     }

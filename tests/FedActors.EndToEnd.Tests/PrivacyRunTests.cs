@@ -26,7 +26,7 @@ public sealed class PrivacyRunTests
             ["simulate", Job, "--out", Out, "--rounds", "3", "--set", "job.privacy.mode=patient-local", "--set",
                 "job.privacy.epsilon=6",
             "--set", "job.privacy.delta=1e-5"];
-        var (exit, output, error) = Fedactors.Run(command);
+        var (exit, output, error) = Fedactors.RunHere(command);
         Assert.That(exit, Is.Zero, error);
         Assert.That(output,
             Does.Contain("patient-local, epsilon at most 6").And.Contain("epsilon 6 of 10").And.Contain(
@@ -49,13 +49,13 @@ public sealed class PrivacyRunTests
             Does.Contain("Neighbours").And.Contain("does not cover"));
 
         Directory.Delete(Out, recursive: true);
-        Assert.That(Fedactors.Run(command).Output, Does.Match(@"epsilon [89]\.\d+ of 10"));
+        Assert.That(Fedactors.RunHere(command).Output, Does.Match(@"epsilon [89]\.\d+ of 10"));
         foreach (var file in Directory.GetFiles(Out, "state.db*"))
             File.Delete(file);
         Refused(command);
         Directory.Delete(Out, recursive: true);
         Refused(command);
-        Assert.That(Fedactors.Run([.. command, "--fresh"]).Output, Does.Contain("epsilon 6 of 10"));
+        Assert.That(Fedactors.RunHere([.. command, "--fresh"]).Output, Does.Contain("epsilon 6 of 10"));
     }
 
     [TestCase("FA-6033", "local steps", "--set", "job.privacy.mode=patient-distributed", "--set",
@@ -99,7 +99,7 @@ public sealed class PrivacyRunTests
             "simulate", Job, "--out", Out, "--rounds", "2", "--set", "job.privacy.mode=patient-local",
             "--set", "job.privacy.epsilon=1",
         ];
-        Assert.That(Fedactors.Run(command).ExitCode, Is.Zero);
+        Assert.That(Fedactors.RunHere(command).ExitCode, Is.Zero);
         string[] ledgers =
             [.. new[] { "berlin", "madrid", "paris" }.Select(name => Path.Combine(Out + ".ledgers", name + ".ledger"))];
         var held = new List<PrivacyLedgerFile>();
@@ -113,7 +113,7 @@ public sealed class PrivacyRunTests
         var before = ledgers.Select(Read).ToArray();
         Directory.Delete(Out, recursive: true);
 
-        var (exit, _, error) = Fedactors.Run(command);
+        var (exit, _, error) = Fedactors.RunHere(command);
 
         Assert.That(exit, Is.EqualTo(2), error);
         Assert.That(error, Does.Contain($"berlin, madrid, paris refused. {code}"));
@@ -140,7 +140,7 @@ public sealed class PrivacyRunTests
 
     private void Refused(string[] command)
     {
-        var (exit, _, error) = Fedactors.Run(command);
+        var (exit, _, error) = Fedactors.RunHere(command);
         Assert.That(exit, Is.EqualTo(2), error);
         Assert.That(error, Does.Contain("FA-6010").And.Contain("out.ledgers").And.Contain("add --fresh"));
     }

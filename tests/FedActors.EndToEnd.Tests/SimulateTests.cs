@@ -11,6 +11,7 @@ namespace FedActors.EndToEnd.Tests;
 public sealed class SimulateTests
 {
     private const string Job = "samples/breast-tumour/without-noise.conf";
+    private const int SumsBeforeTraining = 4;
 
     private string _folder = "";
 
@@ -45,9 +46,9 @@ public sealed class SimulateTests
     public void The_main_job_has_all_three_layers_opens_without_a_warning_and_can_be_repeated()
     {
         string[] command = ["simulate", "samples/breast-tumour/job.conf", "--no-comparison", "--fresh", "--out", Out()];
-        Fedactors.Run(command);
+        Fedactors.RunHere(command);
 
-        var (exit, output, error) = Fedactors.Run(command);
+        var (exit, output, error) = Fedactors.RunHere(command);
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(error, Does.Not.Contain("warning"));
@@ -118,17 +119,6 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void Two_hundred_rounds_reach_the_figures_of_the_table()
-    {
-        Assert.That(Fedactors.RunHere("simulate", Job, "--out", Out(), "--rounds", "200", "--json").ExitCode, Is.Zero);
-
-        Assert.That(Summary().GetProperty("federated").GetProperty("auroc").GetDouble(),
-            Is.EqualTo(.9931).Within(.002));
-        Assert.That(Summary().GetProperty("federated").GetProperty("accuracy").GetDouble(),
-            Is.EqualTo(.9675).Within(.002));
-    }
-
-    [Test]
     public void Newton_equals_the_pooled_model()
     {
         var (exit, output, error) = Fedactors.RunHere(
@@ -142,43 +132,23 @@ public sealed class SimulateTests
 
     [TestCase("job.training.algorithm=fedavg", 1, 2, 27)]
     [TestCase("job.training.algorithm=fedadam", 13)]
-    public void A_run_that_is_killed_in_any_round_resumes_to_the_model_of_an_undisturbed_run(
+    public async Task A_run_that_is_killed_in_any_round_resumes_to_the_model_of_an_undisturbed_run(
         string strategy, params int[] rounds)
     {
-        // The job never ends, so every kill hits a running job. A run may commit more rounds before the kill arrives.
-        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--rounds", "100000", "--out"];
+        string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--rounds", "30", "--out"];
         foreach (var round in rounds)
-            KillAfter(round, "killed");
-        var compared = Models("killed").Count + 10;
-
-        KillAfter(compared, "killed");
-        KillAfter(compared, "undisturbed");
-
-        Assert.That(Models("killed")[..compared], Is.EqualTo(Models("undisturbed")[..compared]));
-
-        void KillAfter(int round, string folder)
         {
-            using var run = Fedactors.Start([.. command, Out(folder)]);
-            run.Said += line =>
-            {
-                if (line.Split(' ', '/') is ["round", var number, ..] && int.Parse(number) >= round)
-                    run.Kill();
-            };
+            using var run = await HoldAfterAsync(round, [.. command, Out("killed")]);
+            run.Kill();
             var (exit, _, error) = run.Wait();
             Assert.That(exit, Is.EqualTo(137), error);
-            Assert.That(Models(folder), Has.Count.GreaterThanOrEqualTo(round), "committed rounds can be read");
+            Assert.That(Models("killed"), Has.Count.EqualTo(round), "committed rounds can be read");
         }
-    }
 
-    [Test]
-    public void Other_strategies_learn_the_biopsies([Values("fedadagrad", "fedprox")] string algorithm)
-    {
-        var (exit, _, error) = Fedactors.RunHere(
-            "simulate", Job, "--rounds", "20", "--set", $"job.training.algorithm={algorithm}", "--out", Out());
+        Fedactors.RunHere([.. command, Out("killed")]);
+        Fedactors.RunHere([.. command, Out("undisturbed")]);
 
-        Assert.That(exit, Is.Zero, error);
-        Assert.That(Summary().GetProperty("algorithm").GetString(), Is.EqualTo(algorithm));
-        Assert.That(Summary().GetProperty("federated").GetProperty("auroc").GetDouble(), Is.GreaterThan(.95));
+        Assert.That(Models("killed"), Has.Count.EqualTo(30).And.EqualTo(Models("undisturbed")));
     }
 
     [Test]
@@ -204,16 +174,11 @@ public sealed class SimulateTests
     }
 
     [Test]
-    public void Two_stop_signals_at_once_end_a_run_without_a_stack_trace()
+    public async Task Two_stop_signals_at_once_end_a_run_without_a_stack_trace()
     {
-        using var run = Fedactors.Start("simulate", Job, "--rounds", "100000", "--out", Out());
-        run.Said += line =>
-        {
-            if (!line.StartsWith("round 2/", StringComparison.Ordinal))
-                return;
-            using var kill = Process.Start("bash", ["-c", $"kill -TERM {run.Id}; kill -TERM {run.Id}"]);
-            kill.WaitForExit();
-        };
+        using var run = await HoldAfterAsync(2, "simulate", Job, "--out", Out());
+
+        using var kill = Process.Start("bash", ["-c", $"kill -TERM {run.Id}; kill -TERM {run.Id}"]);
         var (exit, _, error) = run.Wait();
 
         Assert.That(exit, Is.EqualTo(1).Or.EqualTo(143), error);
@@ -224,15 +189,15 @@ public sealed class SimulateTests
     public void A_finished_run_is_repeated_only_with_the_fresh_option()
     {
         string[] command = ["simulate", Job, "--rounds", "3", "--out", Out()];
-        Fedactors.Run(command);
+        Fedactors.RunHere(command);
         var first = File.ReadAllText(Path.Combine(Out(), "summary.json"));
 
-        var (exit, output, error) = Fedactors.Run(command);
+        var (exit, output, error) = Fedactors.RunHere(command);
         Assert.That(exit, Is.Zero);
         Assert.That(output + error, Does.Contain("already finished").IgnoreCase);
         Assert.That(File.ReadAllText(Path.Combine(Out(), "summary.json")), Is.EqualTo(first));
 
-        var again = Fedactors.Run([.. command, "--fresh"]);
+        var again = Fedactors.RunHere([.. command, "--fresh"]);
         Assert.That(again.ExitCode, Is.Zero);
         Assert.That(again.Error, Does.Contain("round 1/3"));
     }
@@ -240,8 +205,7 @@ public sealed class SimulateTests
     [Test]
     public void A_finished_run_is_repeated_if_the_job_asks_for_more_rounds()
     {
-        // In this process, SQLite's pool would keep the deleted journal open.
-        Fedactors.Run("simulate", Job, "--rounds", "3", "--out", Out("short"));
+        Fedactors.RunHere("simulate", Job, "--rounds", "3", "--out", Out("short"));
         var more = Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("short"));
         Fedactors.RunHere("simulate", Job, "--rounds", "6", "--out", Out("long"));
 
@@ -347,7 +311,7 @@ public sealed class SimulateTests
     public void A_finished_run_and_a_table_of_the_user_beside_it_are_not_overwritten()
     {
         string[] command = ["simulate", Job, "--rounds", "2", "--fresh", "--out", Out()];
-        Fedactors.Run(command);
+        Fedactors.RunHere(command);
         Assert.That(Fedactors.RunHere("simulate", Job, "--set", "job.analysis=describe", "--out", Out()).Error, Does.Contain("FA-3003"));
         var table = Path.Combine(Out(), "patients.csv");
         File.WriteAllText(table, "age\n70\n");
@@ -388,13 +352,22 @@ public sealed class SimulateTests
             Assert.That(error, Does.Contain("round 1/40"));
         }
 
-        var (after, _, said) = Fedactors.Run(command);
+        var (after, _, said) = Fedactors.RunHere(command);
         Assert.That(after, Is.Zero, said);
         Assert.That(said, Does.Not.Contain("round 1/40"));
         Assert.That(Fedactors.RunHere([.. command[..^1], Out("undisturbed")]).ExitCode, Is.Zero);
         Assert.That(Models(), Is.EqualTo(Models("undisturbed")));
         Assert.That(Summary().GetProperty("weightsSha256").GetString(),
             Is.EqualTo(Summary("undisturbed").GetProperty("weightsSha256").GetString()));
+    }
+
+    private async Task<Fedactors.RunningProcess> HoldAfterAsync(int trainingRound, params string[] command)
+    {
+        var brake = new JobBrake(Out("brake"));
+        brake.HoldAt(SumsBeforeTraining + trainingRound + 1);
+        var run = Fedactors.Start(brake, command);
+        await run.HearAsync($"round {trainingRound}/");
+        return run;
     }
 
     private string Out(string name = "out") => Path.Combine(_folder, name);

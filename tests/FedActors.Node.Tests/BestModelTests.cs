@@ -13,18 +13,19 @@ public sealed class BestModelTests
         await using var federation = new SmallFederation();
         // Such steps overshoot, so later models are worse than an early one.
         federation.WriteJob(keys: """
-            training { rounds = 300, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
+            training { rounds = 12, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
             """);
         var hub = await federation.StartHubWith("small");
-        var committed = LogLine.Of(hub.System, "Round 5 is committed");
+        federation.Brake.HoldAt(7);
         await StartHospitalsAsync(federation);
-        await committed;
+        await federation.Brake.WhenHeldAsync();
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StopAsync(hospital);
         Assert.That(federation.ReadResult("small"), Is.Null, "The job must not be done yet.");
         await federation.StopAsync("hub");
 
+        federation.Brake.Release();
         hub = await federation.StartHub("");
         await StartHospitalsAsync(federation);
 

@@ -171,8 +171,9 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await StartHub("hospitals = [berlin]");
         var identity = _federation.Office.Open("berlin");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital);
+        _federation.Brake.HoldAt(1);
+        await _federation.StartHospitals();
+        await _federation.Brake.WhenHeldAsync();
         var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
         var madrid = new HospitalId("madrid");
         var round = "/user/hub/scheduler/scheduler/coordinator-study.small/round-1-1";
@@ -194,6 +195,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
                         new ActorSelection(attacker.At("/"), path).Tell(message);
                     }
                 await attacker.WhenRead(madrid);
+                _federation.Brake.Release();
             }
             while (!training.IsCompleted);
         }
@@ -205,7 +207,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task An_aggregator_on_another_node_opens_the_same_sums()
+    public async Task An_aggregator_on_another_node_adds_the_same_sums()
     {
         var job = _federation.WriteJob();
         var hub = await StartHub();
@@ -228,18 +230,19 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     [Test]
     public async Task An_aggregator_that_dies_in_the_middle_of_a_round_costs_neither_the_round_nor_its_model()
     {
-        var job = _federation.WriteJob(keys: "training { rounds = 100 }");
+        var job = _federation.WriteJob();
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
         var opened = LogLine.Of(aggregator.System, "Round study.small#4: its vectors are added here");
         var lost = LogLine.Of(hub.System, "its vectors are added here now");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital);
+        _federation.Brake.HoldAt(4, hospital: "paris");
+        await _federation.StartHospitals();
 
         await opened;
         ((ExtendedActorSystem)aggregator.System).Abort();
 
         await lost;
+        _federation.Brake.Release();
         await EndsWithTheModelOf(job, hub);
         Assert.That((await Ask(hub, new OperatorRequest.ListRounds()))["failedAttempts"]!.AsArray(), Is.Empty);
     }

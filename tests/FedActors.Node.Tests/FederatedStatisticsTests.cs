@@ -62,24 +62,35 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
             "as if both jobs were one");
     }
 
-    [TestCase("Round 3 is committed")]
-    [TestCase("Job study.small is done")]
-    public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops(string moment)
+    [Test]
+    public async Task A_survival_model_gets_the_baseline_of_the_simulation_also_if_the_hub_stops()
     {
         var job = WriteSurvivalJob();
-        var hub = await _federation.StartHubWith("small");
-        var said = LogLine.Of(hub.System, moment);
-        await StartHospitals();
-        await said;
+        await RunWithRestartsAsync(4);
         await _federation.StopAsync("hub");
-        hub = await _federation.StartHubWith("small");
-        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+        Assert.That((await EndOf(await _federation.StartHubWith("small"))).Stage, Is.EqualTo(JobStage.Done));
 
         var expected = (await SimulateAsync(job)).State!.Find<Baseline>()!;
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
         var model = TrainedModel.Read(
             _federation.ReadResult("small")!, await _federation.Study.FetchWeightsAsync("small"));
         Assert.That($"{model.Baseline?.ToJson()}", Is.EqualTo($"{expected.ToJson()}"));
+    }
+
+    private async Task RunWithRestartsAsync(params int[] rounds)
+    {
+        _federation.Brake.HoldAt(1);
+        var hub = await _federation.StartHubWith("small");
+        await StartHospitals();
+        foreach (var round in rounds)
+        {
+            await _federation.Brake.AdvanceToAsync(round);
+            await _federation.StopAsync("hub");
+            hub = await _federation.StartHubWith("small");
+        }
+        _federation.Brake.Release();
+        var ended = await EndOf(hub);
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
     }
 
     private string WriteSurvivalJob()
@@ -95,21 +106,13 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Caller = Caller.From(hub.Operators.Identity!.Roster.FindPerson(LocalFederation.Researcher)!),
     };
 
-    [TestCase("Round 1 is committed")]
-    [TestCase("Round 2 is committed")]
-    [TestCase("Job study.small begins")]
-    public async Task A_restarted_hub_ends_with_the_same_model(string moment)
+    [Test]
+    public async Task A_restarted_hub_ends_with_the_same_model()
     {
         var job = WriteJob(Open);
-        var hub = await _federation.StartHubWith("small");
-        var said = LogLine.Of(hub.System, moment);
-        await StartHospitals();
-        await said;
-        await _federation.StopAsync("hub");
 
-        var ended = await EndOf(await _federation.StartHubWith("small"));
+        await RunWithRestartsAsync(1, 2, 3);
 
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo((await SimulateAsync(job)).Result.WeightsSha256));
     }
 

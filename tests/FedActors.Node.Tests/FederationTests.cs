@@ -232,7 +232,7 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Hospitals_evaluate_on_the_patients_they_keep_back_and_the_hub_sees_the_sum()
+    public async Task Hospitals_evaluate_on_the_patients_they_keep_back_and_the_researcher_sees_the_sum()
     {
         _federation.WriteJob(keys: """
             cohort.minimum = 3

@@ -35,11 +35,9 @@ public sealed class HubClusterTests : IAsyncDisposable
     [Test]
     public async Task A_leader_that_leaves_hands_over_and_the_model_is_the_same()
     {
-        // Enough rounds that the job cannot finish during the handover.
-        const int Many = 100;
         using var server = Postgres.Start();
         server.CreateDatabase("hub");
-        var job = _federation.WriteJob(keys: $"training {{ rounds = {Many} }}");
+        var job = _federation.WriteJob(keys: $"training {{ rounds = {Rounds} }}");
         var (files, hubs) = _federation.WriteHubNodes(3, "", "stable-after = 1s",
             server.Section("hub"));
         var nodes = new List<NodeHost>();
@@ -47,15 +45,18 @@ public sealed class HubClusterTests : IAsyncDisposable
             nodes.Add(await StartNode(file));
         try
         {
+            _federation.Brake.HoldAt(3);
             await _federation.SubmitAsync("small");
             foreach (var hospital in SmallFederation.Hospitals)
                 await StartHospital(hospital, hubs);
+            await _federation.Brake.WhenHeldAsync();
 
             // Only the leader answers. The other nodes hold the request.
             var leader = await (await Task.WhenAny(nodes.Select(Leading)));
             var epoch = EpochOf(server);
             await leader.DisposeAsync();
             nodes.Remove(leader);
+            _federation.Brake.Release();
             var ended = await await Task.WhenAny(
                 nodes.Select(
                     node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
@@ -64,7 +65,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
             Assert.That(EpochOf(server), Is.GreaterThan(epoch));
             Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-                Is.EqualTo((long)Many + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
+                Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
             foreach (var node in nodes)
                 Assert.That(await node.Health.CheckAsync(default), Is.Empty,
                     "A node that could take over is ready too.");
@@ -87,6 +88,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         hub.Links[0].Refuse();
         ((ExtendedActorSystem)hub.Nodes[0].System).Abort();
         hub.Links[0].Cut();
+        _federation.Brake.Release();
 
         await committed;
         await EndsWithoutTheFirst(hub, server);
@@ -110,13 +112,12 @@ public sealed class HubClusterTests : IAsyncDisposable
             link.Refuse();
         hub.Links[0].Cut();
 
-        // The old leader keeps committing rounds. Stop one of the three hospitals so that it cannot finish the job.
-        await LogLine.Of(hub.Nodes[0].System, "is committed");
-        await _federation.StopAsync("paris");
+        // The old leader may still commit these rounds, but cannot finish the job.
+        _federation.Brake.HoldAt(Rounds);
         // In production, the process exits when this task completes.
         await hub.Nodes[0].System.WhenTerminated.WaitAsync(Patience);
         await hub.Nodes[0].DisposeAsync();
-        await StartHospital("paris", hub.HubSetting);
+        _federation.Brake.Release();
         await committed;
         await EndsWithoutTheFirst(hub, server);
     }
@@ -133,6 +134,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, "its vectors are added here")).ToArray();
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
+        _federation.Brake.Release();
 
         var ended = await hub.Nodes[0].Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
             Patience);
@@ -148,7 +150,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EquivalentTo(hub.Links.Select((link, index) => $"{link.Address} up {index == 0}")));
     }
 
-    // Starts three nodes with links that can be cut, and waits for two committed rounds. The first node leads. The
+    // Starts three nodes with links that can be cut, and holds a job in its third round. The first node leads. The
     // other nodes connect to it, never the reverse, so all its traffic with them uses its own link.
     private async Task<LinkedHub> Begin(Postgres server, string cluster)
     {
@@ -157,7 +159,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Link[] links = [.. Enumerable.Range(0, 3).Select(_ => new Link()).OrderBy(link => link.Port)];
         var (files, hubs) = _federation.WriteHubNodes(3, "patience = 60s",
             $"listen = \"{Link.Behind}\"\n{cluster}", server.Section("hub"), [.. links.Select(link => link.Address)]);
-        var hub = new LinkedHub(job, hubs, links, []);
+        var hub = new LinkedHub(job, links, []);
         foreach (var file in files)
         {
             var node = await StartNode(file);
@@ -172,10 +174,10 @@ public sealed class HubClusterTests : IAsyncDisposable
         foreach (var node in hub.Nodes)
             await ClusterMember.IsUp(node);
         await _federation.SubmitAsync("small");
-        var begun = LogLine.Of(hub.Nodes[0].System, "Round 2 is committed");
+        _federation.Brake.HoldAt(3);
         foreach (var hospital in SmallFederation.Hospitals)
             await StartHospital(hospital, hubs);
-        await begun;
+        await _federation.Brake.WhenHeldAsync();
         return hub with { Epoch = EpochOf(server) };
     }
 
@@ -207,9 +209,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
     }
 
-    /// <param name="HubSetting">The setting that gives a hospital the hub's addresses.</param>
-    private sealed record LinkedHub(string Job, string HubSetting, Link[] Links, List<NodeHost> Nodes)
-        : IAsyncDisposable
+    private sealed record LinkedHub(string Job, Link[] Links, List<NodeHost> Nodes) : IAsyncDisposable
     {
         /// <summary>The first leader's epoch.</summary>
         public long Epoch { get; init; }

@@ -27,12 +27,12 @@ public sealed class MembersChangeTests
         await using var federation = new SmallFederation(four);
         var office = federation.Office;
         office.Enrol(Role.Operator, "olga");
-        federation.WriteJob(keys: "training.rounds = 100000, cohort.minimum = 4");
+        federation.WriteJob(keys: "training.rounds = 10, cohort.minimum = 4");
         var hub = await federation.StartHubWith("small");
-        var running = LogLine.Of(hub.System, "is committed");
+        federation.Brake.HoldAt(3, hospital: "paris");
         foreach (var hospital in four)
             await federation.StartHospital(hospital);
-        await running;
+        await federation.Brake.WhenHeldAsync();
 
         // The node starts before the office has admitted it.
         var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
@@ -48,8 +48,9 @@ public sealed class MembersChangeTests
         office.Federation.Revoke("olga");
         hub.Operators.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");
         await attached;
-        for (var round = 0; round < 3; round++)
-            await LogLine.Of(hub.System, "is committed");
+        Assert.That(() => new IdentityFolder(office.IdentityOf("paris")).ReadMembers()!.List.Version,
+            Is.EqualTo(office.Federation.State.List.Version).After(60_000, 50));
+        await federation.Brake.AdvanceToAsync(7);
 
         var question = new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted());
         var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Patience);
@@ -57,8 +58,6 @@ public sealed class MembersChangeTests
         await rome;
         Assert.That(records.Failures, Is.Empty);
         Assert.That(records.Committed.SelectMany(record => record.Dropped), Is.Empty);
-        using var paris = office.Open("paris");
-        Assert.That(paris.Roster.Version, Is.EqualTo(office.Federation.State.List.Version));
     }
 
     [Test]

@@ -57,12 +57,12 @@ public sealed class NewKeyTests : StudyFixture
     [Test]
     public async Task A_running_job_waits_after_a_hospitals_new_key_and_goes_on_after_one_approval_at_each_hospital()
     {
-        var hub = await StartAsync();
-        Propose("long", "training.rounds = 100000, cohort { deadline = 5s, attempts = 1000 }");
+        await StartAsync();
+        Propose("long", "cohort { deadline = 5s, attempts = 1000 }");
         ApproveEverywhere();
-        var running = LogLine.Of(hub.System, "Round 2 is committed");
+        Federation.Brake.HoldAt(3);
         Research($"job submit {In("long.conf")} --study trial");
-        await running;
+        await Federation.Brake.WhenHeldAsync();
 
         await Federation.StopAsync("madrid");
         ReplaceKey("madrid", "madrid");
@@ -70,30 +70,29 @@ public sealed class NewKeyTests : StudyFixture
 
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
         Assert.That(() => $"{Research("job show long")["reason"]}", Does.Contain("key of madrid").After(60_000, 50));
-        var continued = (int)Research("job show long")["committedRounds"]! + 1;
+        Federation.Brake.Release();
         foreach (var hospital in SmallFederation.Hospitals)
             ApproveNewKeys(hospital);
-        Assert.That(() => (int)Research("job show long")["committedRounds"]!, Is.AtLeast(continued).After(60_000, 50));
+        Assert.That(() => $"{Research("job show long")["stage"]}", Is.EqualTo("done").After(60_000, 50));
     }
 
     [Test]
     public async Task A_job_waits_and_then_finishes_if_a_new_key_arrives_in_the_middle_of_a_round()
     {
         Office.Enrol(Role.Researcher, "sam");
-        var hub = await Federation.StartHub("");
-        var brake = await Federation.StartBrakedHospitals();
+        await StartAsync();
         Propose("model", "cohort.attempts = 1", study: "people = [researcher-1, sam]");
         ApproveEverywhere();
-        var braked = LogLine.Of(hub.System, $"Round trial.model#{SmallFederation.FirstRounds + 4} is open");
+        Federation.Brake.HoldAt(5);
         Research($"job submit {In("model.conf")} --study trial");
-        await braked;
+        await Federation.Brake.WhenHeldAsync();
 
         ReplaceKey("sam", "new-sam");
 
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
         Assert.That(() => $"{Research("job show model")["reason"]}", Does.Contain("key of sam").After(60_000, 50));
         Assert.That($"{Research("job show model")["stage"]}", Is.EqualTo("waiting"));
-        brake.Release();
+        Federation.Brake.Release();
         foreach (var hospital in SmallFederation.Hospitals)
             ApproveNewKeys(hospital);
         Assert.That(() => $"{Research("job show model")["stage"]}", Is.EqualTo("done").After(60_000, 50));

@@ -55,6 +55,8 @@ public sealed class NodeLifetimeTests
             start.Environment[$"{prefix}PREFERHOSTINGURLS"] = "true";
             start.Environment[$"{prefix}Kestrel__Endpoints__More__Url"] = $"http://{taken.LocalEndpoint}";
         }
+        foreach (var (name, value) in Fedactors.QuickStart)
+            start.Environment[name] = value;
         using var node = Process.Start(start)!;
         try
         {

@@ -47,13 +47,11 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     [Test]
     public async Task A_changed_policy_stops_a_running_job_and_its_correction_counts_without_a_restart()
     {
-        var hub = await StartHub($"training.rounds = 300\n{Noise}");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await StartHospital(hospital, "");
-        await AwaitRoundsAsync(hub, 1);
+        var hub = await HoldJobAsync();
 
         ChangePolicy("madrid", "modes = [], without-noise = any-hospitals");
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
+        _federation.Brake.Release();
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Failed));
@@ -63,40 +61,37 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         ChangePolicy("madrid", "");
         await _federation.SubmitAsync("small");
-        await AwaitRoundsAsync(hub, charged + 1);
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
     }
 
     [TestCase("epsilon-lifetme = 3")]
     [TestCase("scope = another")]
     public async Task A_running_job_waits_while_a_policy_has_a_fault_and_goes_on_after_its_correction(string rules)
     {
-        var hub = await StartHub($"training.rounds = 300\n{Noise}");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await StartHospital(hospital, "");
-        await AwaitRoundsAsync(hub, 1);
+        var hub = await HoldJobAsync();
 
         ChangePolicy("madrid", rules);
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
+        _federation.Brake.Release();
 
         Assert.That(() => ViewJob(hub).Result.Job.Reason,
             Does.Contain("policy file has a fault").And.Not.Contain("policy.conf").After(60_000, 50));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
         ChangePolicy("madrid", "");
-        await AwaitRoundsAsync(hub, charged + 1);
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
     }
 
     [Test]
     public async Task A_change_of_the_policy_that_allows_the_running_job_costs_it_no_attempt()
     {
-        var hub = await StartHub($"training.rounds = 30\n{Noise}");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await StartHospital(hospital, "");
+        var hub = await HoldJobAsync();
 
-        for (var round = 1; round <= 10; round++)
+        for (var round = 3; round <= 10; round++)
         {
-            await AwaitRoundsAsync(hub, round);
             ChangePolicy("madrid", $"epsilon-lifetime = {4 + round}");
+            await _federation.Brake.AdvanceToAsync(round);
         }
+        _federation.Brake.Release();
 
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         Assert.That(Recorded("attempt-failed/1"), Is.Empty);
@@ -244,11 +239,14 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     private void ChangePolicy(string hospital, string rules) =>
         _federation.WritePolicy(hospital, rules, hasLedger: false);
 
-    private static async Task AwaitRoundsAsync(NodeHost hub, long rounds)
+    private async Task<NodeHost> HoldJobAsync()
     {
-        using var deadline = new CancellationTokenSource(Deadline);
-        while (!((await ViewJob(hub)).Progress?.Committed >= rounds))
-            deadline.Token.ThrowIfCancellationRequested();
+        _federation.Brake.HoldAt(2);
+        var hub = await StartHub($"training.rounds = 10, privacy.spare = 1\n{Noise}");
+        foreach (var hospital in SmallFederation.Hospitals)
+            await StartHospital(hospital, "");
+        await _federation.Brake.WhenHeldAsync();
+        return hub;
     }
 
     // Reads events from the hub's journal. Their strings are readable without deserializing.

@@ -128,15 +128,16 @@ public sealed class StudyOnNodesTests : StudyFixture
     [Test]
     public async Task After_a_withdrawal_nothing_leaves_for_the_running_job()
     {
-        var hub = await StartAsync();
-        Propose("long", "training.rounds = 100000");
+        await StartAsync();
+        Propose("long", "");
         ApproveEverywhere();
-        var running = LogLine.Of(hub.System, "Round 3 is committed");
+        Federation.Brake.HoldAt(3);
         Research($"job submit {In("long.conf")} --study trial");
-        await running;
+        await Federation.Brake.WhenHeldAsync();
 
         Decide("paris", "withdraw trial");
         var released = CountReleases("paris");
+        Federation.Brake.Release();
 
         Assert.That(Run(Office.Researcher, "job watch long"), Does.StartWith("2"));
         // A trainer may have been writing its entry. The node then keeps that vector.

@@ -24,6 +24,10 @@ public static class Fedactors
         ["DOTNET_TC_CallCountThreshold"] = "4000",
         // This protection of compiled code costs a quarter of each start, and the tests start hundreds of programs.
         ["DOTNET_EnableWriteXorExecute"] = "0",
+        // A node trusts only its federation's root. .NET would still parse all of the system's certificates.
+        ["SSL_CERT_FILE"] = "/dev/null",
+        ["SSL_CERT_DIR"] = "/nonexistent",
+        ["DOTNET_STARTUP_HOOKS"] = typeof(StartupHook).Assembly.Location,
     };
 
     /// <summary>Runs a command and waits for it to exit.</summary>
@@ -34,8 +38,8 @@ public static class Fedactors
     }
 
     /// <summary>
-    /// Runs a command in this process, which saves seconds of startup. Use it to check only results and messages. Do
-    /// not use it to rerun with --fresh in the same folder: this process keeps databases open.
+    /// Runs a command in this process, which saves seconds of startup. Use it to check only results and messages.
+    /// A rehearsal gets <see cref="HostedNode"/>s.
     /// </summary>
     public static (int ExitCode, string Output, string Error) RunHere(params string[] arguments)
     {
@@ -46,11 +50,15 @@ public static class Fedactors
             Terminal.ConsoleOn(output, plain: true, colours: false),
             Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
             Environment.GetEnvironmentVariable, TimeProvider.System);
-        var exit = new AllCommands(terminal, SimulationRun.RunAsync).RunAsync(arguments);
+        var exit = new AllCommands(terminal, SimulationRun.RunAsync, HostedNode.Start).RunAsync(arguments);
         return (exit.GetAwaiter().GetResult(), output.ToString(), error.ToString());
     }
 
     public static RunningProcess Start(params string[] arguments) => Start([], arguments);
+
+    /// <summary>Starts a simulation or a rehearsal whose hospitals obey the brake.</summary>
+    public static RunningProcess Start(JobBrake brake, params string[] arguments) =>
+        Start([(JobBrake.Variable, brake.Folder)], arguments);
 
     public static RunningProcess Start((string Name, string Value)[] environment, params string[] arguments) =>
         new("dotnet", [Path.Combine(AppContext.BaseDirectory, "fedactors.dll"), .. arguments], environment);

@@ -1,61 +1,95 @@
-using FedActors.Analyses.Trainers;
-using FedActors.Core.Privacy;
-using FedActors.Core.Steps;
-using FedActors.Data;
+using System.Collections.Concurrent;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.TestKit;
 
 /// <summary>
-/// Keeps a job without noise from ending until a test has acted on it. A hospital with this brake trains as usual, and
-/// then waits in the first round after the training. Without it, a slow test loses the race against its job.
+/// Holds jobs at a known round, so that a test never races its job. The round is open at the hub, and the hospitals
+/// wait before they compute. The brake's state lies in a folder. So it also reaches other processes, and survives
+/// their restarts.
 /// </summary>
-public sealed class JobBrake
+public sealed class JobBrake(string folder)
 {
-    private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    /// <summary>The environment variable that gives a child process the brake's folder.</summary>
+    public const string Variable = "FEDACTORS_TEST_BRAKE";
 
-    public void Release() => _released.TrySetResult();
+    private const string Any = "*";
 
-    /// <summary>Loads a hospital's data as its program does, and adds the brake.</summary>
-    public TrainerFactory Load => (datasets, programs, key, snapshots) =>
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly ConcurrentDictionary<Digest, JobBrake> ByFederation = [];
+
+    public string Folder => folder;
+
+    /// <summary>The round of the last <see cref="HoldAt"/>.</summary>
+    public int Round { get; private set; }
+
+    private string RuleFile => Path.Combine(folder, "rule");
+
+    /// <summary>Lets the brake act on the hospitals of one federation in this process.</summary>
+    public void Attach(Digest federation)
     {
-        var loaded = HospitalTrainers.Load(datasets, programs, key, snapshots);
-        return loaded with { Data = new BrakedHospital(loaded.Data, _released.Task) };
-    };
-
-    private sealed class BrakedHospital(IHospitalData data, Task released) : IHospitalData
-    {
-        public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) =>
-            new BrakedJob((ITrainingData)await data.OpenAsync(job, snapshot, stop), released);
-
-        public ValueTask DisposeAsync() => data.DisposeAsync();
+        ByFederation[federation] = this;
+        TrainingWorker.BeforeRound = (site, task) =>
+            ByFederation.GetValueOrDefault(site.Security.Roster.Federation)?.PassAsync(site, task) ?? Task.CompletedTask;
     }
 
-    private sealed class BrakedJob(ITrainingData data, Task released) : ITrainingData
+    /// <summary>Lets the brake act on all hospitals in this process.</summary>
+    public void AttachToProcess() => TrainingWorker.BeforeRound = PassAsync;
+
+    /// <summary>Holds this round and all later ones. It replaces the last hold.</summary>
+    /// <param name="round">Counts all sums of a job, from 1.</param>
+    /// <param name="job">The job's name at the nodes; by default, all jobs.</param>
+    /// <param name="hospital">By default, all hospitals wait.</param>
+    public void HoldAt(int round, string job = Any, string hospital = Any)
     {
-        private bool _hasTrained;
+        Round = round;
+        Directory.CreateDirectory(folder);
+        File.WriteAllLines($"{RuleFile}.new", [$"{round}", job, hospital]);
+        File.Move($"{RuleFile}.new", RuleFile, overwrite: true);
+    }
 
-        public ITrainer Trainer
+    /// <summary>Completes once a hospital has waited at <see cref="Round"/>. All earlier rounds are then committed.
+    /// </summary>
+    public async Task WhenHeldAsync(string job = Any, string hospital = Any)
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        using var polls = new PeriodicTimer(PollInterval);
+        while (Directory.GetDirectories(folder, $"{job}#{Round}#{hospital}").Length == 0)
         {
-            get
-            {
-                _hasTrained = true;
-                return data.Trainer;
-            }
+            if (timeout.IsCancellationRequested)
+                throw new TimeoutException($"No hospital has reached round {Round} of job {job}.");
+            await polls.WaitForNextTickAsync();
         }
+    }
 
-        public Readiness Check(IQuestion question) => data.Check(question);
+    /// <summary>Lets the job run up to a later round, and holds it there.</summary>
+    public Task AdvanceToAsync(int round, string job = Any)
+    {
+        HoldAt(round, job);
+        return WhenHeldAsync(job);
+    }
 
-        public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
-        {
-            if (_hasTrained)
-                await released.WaitAsync(stop);
-            await data.AnswerAsync(question, answer, stop);
-        }
+    public void Release() => HoldAt(int.MaxValue);
 
-        public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
-            data.SplitByPatientAsync(question, stop);
+    private async Task PassAsync(HospitalSite site, JobTrainer.Train task)
+    {
+        if (!Holds(site, task))
+            return;
+        Directory.CreateDirectory(Path.Combine(folder, $"{task.Offer.Id.Job}#{task.Offer.Id.Round}#{site.Hospital}"));
+        using var polls = new PeriodicTimer(PollInterval);
+        while (!task.Stop.IsCancellationRequested && Holds(site, task))
+            await polls.WaitForNextTickAsync();
+    }
 
-        public ValueTask CloseAsync() => data.CloseAsync();
+    private bool Holds(HospitalSite site, JobTrainer.Train task)
+    {
+        if (!File.Exists(RuleFile) || File.ReadAllLines(RuleFile) is not [var round, var job, var hospital])
+            return false;
+        var isJob = job == Any || job == task.Offer.Id.Job;
+        var isHospital = hospital == Any || hospital == $"{site.Hospital}";
+        return isJob && isHospital && task.Offer.Id.Round >= int.Parse(round);
     }
 }

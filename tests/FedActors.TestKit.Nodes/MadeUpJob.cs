@@ -36,6 +36,8 @@ public sealed class MadeUpJob : IDisposable
 
     public string Out => PathOf("out");
 
+    public JobBrake Brake => field ??= new JobBrake(PathOf("brake"));
+
     public SimulationOptions Options => new(JobFile, null, Out, [], Fresh: true);
 
     public string PathOf(params string[] parts) => Path.Combine([_folder, .. parts]);

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using FedActors.Node.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FedActors.TestKit;
 
@@ -9,7 +8,7 @@ namespace FedActors.TestKit;
 /// The first log lines of a node. A test gets its node only after the start, when such a line may already be past.
 /// <see cref="LogLine.Of"/> would then wait in vain.
 /// </summary>
-public sealed class NodeHistory : ILoggerProvider, ILogger
+public sealed class NodeHistory
 {
     private static readonly ConditionalWeakTable<NodeHost, NodeHistory> Histories = [];
 
@@ -30,18 +29,5 @@ public sealed class NodeHistory : ILoggerProvider, ILogger
 
     public void AttachTo(NodeHost node) => Histories.Add(node, this);
 
-    public ILogger CreateLogger(string categoryName) => this;
-
-    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
-
-    public bool IsEnabled(LogLevel logLevel) => true;
-
-    public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-        Func<TState, Exception?, string> formatter) =>
-        _lines.Writer.TryWrite(formatter(state, exception));
-
-    public void Dispose()
-    {
-    }
+    public LogListener Listen() => new(line => _lines.Writer.TryWrite(line));
 }

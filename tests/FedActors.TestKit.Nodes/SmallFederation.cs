@@ -49,6 +49,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// <summary>The study of all jobs. <see cref="StartAsync"/> approves it.</summary>
     public OpenStudy Study => field ??= new OpenStudy(Office);
 
+    /// <summary>Holds the jobs of this federation.</summary>
+    public JobBrake Brake => field ??= AttachBrake();
+
     public async ValueTask DisposeAsync()
     {
         foreach (var node in _nodes.Values)
@@ -233,9 +236,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public string? ResultOf(string job) => ReadResult(job)?.WeightsSha256;
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>
-    public static Task<string> Simulated(string job) => Simulated(
+    /// <param name="names">The hospitals; null for the default three.</param>
+    public static Task<string> Simulated(string job, string[]? names = null) => Simulated(
         JobFile.Open(job, []).Compile(),
-        [.. Hospitals.Select(name => KeyValuePair.Create(new HospitalId(name), (ITrainer)TrainerOf(name)))]);
+        [.. (names ?? Hospitals).Select(name => KeyValuePair.Create(new HospitalId(name), (ITrainer)TrainerOf(name)))]);
 
     /// <summary>SHA-256 of the model that these trainers train in a simulation.</summary>
     public static async Task<string> Simulated(
@@ -244,6 +248,14 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         var hospitals = trainers.ToDictionary(pair => pair.Key, IHospitalData (pair) => new TrainerData(pair.Value));
         var setup = new FederationSetup { Analyses = Plans.OnlyTraining };
         return $"{(await InProcessFederation.AnalyseAsync(job, hospitals, setup)).Weights.Hash}";
+    }
+
+    private JobBrake AttachBrake()
+    {
+        using var researcher = Office.Open(LocalFederation.Researcher);
+        var brake = new JobBrake(Office.PathOf("brake"));
+        brake.Attach(researcher.Roster.Federation);
+        return brake;
     }
 
     // The same patients in the same order as at the hospital's node.
@@ -266,13 +278,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         await node!.DisposeAsync();
     }
 
-    /// <summary>Starts all hospitals. The job cannot end until the test releases the brake.</summary>
-    public async Task<JobBrake> StartBrakedHospitals()
+    public async Task StartHospitals()
     {
-        var brake = new JobBrake();
         foreach (var hospital in Hospitals)
-            await StartAsync(WriteHospital(hospital), brake.Load);
-        return brake;
+            await StartHospital(hospital);
     }
 
     public async Task<NodeHost> StartAsync(string file, TrainerFactory? load = null)
@@ -287,7 +296,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public static async Task<NodeHost> StartNode(NodePlan plan, TimeProvider? clock = null, TrainerFactory? load = null)
     {
         var log = new NodeHistory();
-        var node = await NodeHost.StartAsync(plan, clock ?? TimeProvider.System, load ?? HospitalTrainers.Load, log);
+        var node = await NodeHost.StartAsync(
+            plan, clock ?? TimeProvider.System, load ?? HospitalTrainers.Load, log.Listen());
         log.AttachTo(node);
         return node;
     }

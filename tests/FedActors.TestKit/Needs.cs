@@ -51,10 +51,10 @@ public static class Needs
     /// <summary>The path of Debian's Chromium. Fails the running test if it is missing.</summary>
     public static string FindBrowser()
     {
-        const string Chromium = "/usr/bin/chromium";
+        const string Chromium = "/usr/bin/chromium-headless-shell";
         RequireCategory(Browser);
         if (!File.Exists(Chromium))
-            Assert.Fail($"There is no browser at {Chromium}. Install the package 'chromium'.");
+            Assert.Fail($"There is no browser at {Chromium}. Install the package 'chromium-headless-shell'.");
         return Chromium;
     }
 

@@ -27,9 +27,12 @@ public sealed class TrainingWorker : ReceiveActor
             IsVerbose = _log.IsInfoEnabled,
             Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
         };
-        Receive<JobTrainer.Train>(task => Answer(_trainer.RunAsync(task)));
+        Receive<JobTrainer.Train>(task => Answer(RunAsync(site, task)));
         Receive<JobTrainer.Close>(_ => Context.Stop(Self));
     }
+
+    /// <summary>A failpoint: tests set it to hold a job before a round. No file or message can set it.</summary>
+    internal static Func<HospitalSite, JobTrainer.Train, Task>? BeforeRound { get; set; }
 
     public static Props Props(HospitalSite site) =>
         Akka.Actor.Props.Create<TrainingWorker>(site).WithDispatcher("fedactors.training-dispatcher");
@@ -47,6 +50,13 @@ public sealed class TrainingWorker : ReceiveActor
     {
         if (CoordinatedShutdown.Get(Context.System).ShutdownReason is null)
             _ = CloseAsync();
+    }
+
+    private async ValueTask<JobTrainer.Result> RunAsync(HospitalSite site, JobTrainer.Train task)
+    {
+        if (BeforeRound is { } hold)
+            await hold(site, task);
+        return await _trainer.RunAsync(task);
     }
 
     private async Task CloseAsync()

@@ -25,7 +25,7 @@ public sealed class LocalFederation
     private readonly string _sites;
     private readonly TimeProvider _clock;
     private readonly HashSet<string> _people = [];
-    private readonly ConcurrentDictionary<string, NodeProcess> _nodes = [];
+    private readonly ConcurrentDictionary<string, LocalNode> _nodes = [];
 
     /// <summary>Creates the office. The federation has no members yet.</summary>
     /// <param name="name">The federation's name.</param>
@@ -41,12 +41,12 @@ public sealed class LocalFederation
     }
 
     /// <summary>Is raised for each line that a node logs, on another thread.</summary>
-    public event Action<NodeProcess, string>? Logged;
+    public event Action<LocalNode, string>? Logged;
 
     public CertificateAuthority Office { get; }
 
     /// <summary>The newest process of each node, by name. It may have ended.</summary>
-    public IReadOnlyDictionary<string, NodeProcess> Nodes => _nodes;
+    public IReadOnlyDictionary<string, LocalNode> Nodes => _nodes;
 
     /// <summary>The full path of a site's folder, or of a file in it.</summary>
     public string PathOf(string site, string file = "") => Path.Combine(_sites, site, file);
@@ -106,11 +106,11 @@ public sealed class LocalFederation
     }
 
     /// <summary>Starts a node. An earlier process of this node is killed first.</summary>
-    public NodeProcess Start(NodeLaunch launch)
+    public LocalNode Start(NodeLaunch launch, NodeStarter start)
     {
         if (_nodes.TryGetValue(launch.Name, out var earlier))
             earlier.Dispose();
-        var process = new NodeProcess(launch, PathOf(launch.Name), (node, line) => Logged?.Invoke(node, line));
+        var process = start(launch, PathOf(launch.Name), (node, line) => Logged?.Invoke(node, line));
         _nodes[launch.Name] = process;
         return process;
     }
@@ -129,7 +129,7 @@ public sealed class LocalFederation
         Publish(members.Where(name => name == Hub || !_nodes.ContainsKey(name)));
     }
 
-    private async Task StopAsync(NodeProcess node, TimeSpan patience)
+    private async Task StopAsync(LocalNode node, TimeSpan patience)
     {
         await node.StopAsync(patience);
         _nodes.TryRemove(node.Name, out _);

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 
 namespace FedActors.Simulation.Rehearsals;
@@ -7,17 +6,13 @@ namespace FedActors.Simulation.Rehearsals;
 /// One node as a child process. The node stops when its standard input closes. So it also stops if this process is
 /// killed.
 /// </summary>
-public sealed class NodeProcess : IDisposable
+public sealed class NodeProcess : LocalNode
 {
     private readonly Process _process;
-    private readonly ConcurrentQueue<string> _lines = new();
 
-    /// <param name="folder">Receives <c>pid</c>. New lines are added to its <c>log</c>.</param>
-    /// <param name="logged">Is called for each line of the node's log, on another thread.</param>
-    internal NodeProcess(NodeLaunch launch, string folder, Action<NodeProcess, string> logged)
+    private NodeProcess(NodeLaunch launch, string folder, Action<LocalNode, string> logged)
+        : base(launch.Name, folder, logged)
     {
-        Name = launch.Name;
-        LogFile = Path.Combine(folder, "log");
         string[] arguments = [.. launch.Command[1..], "--config", launch.NodeFile, "--stop-with-input"];
         var start = new ProcessStartInfo(launch.Command[0], arguments)
         {
@@ -27,8 +22,6 @@ public sealed class NodeProcess : IDisposable
         };
         foreach (var (name, value) in launch.Variables)
             start.Environment[name] = value;
-        Directory.CreateDirectory(folder);
-        File.AppendAllText(LogFile, "");
         _process = Process.Start(start)!;
         _process.ErrorDataReceived += OnLine;
         _process.OutputDataReceived += OnLine;
@@ -40,32 +33,20 @@ public sealed class NodeProcess : IDisposable
 
         void OnLine(object sender, DataReceivedEventArgs received)
         {
-            if (received.Data is not { } line)
-                return;
-            Record(line);
-            logged(this, line);
+            if (received.Data is { } line)
+                Record(line);
         }
     }
 
-    public string Name { get; }
+    public override int Id { get; }
 
-    /// <summary>The number of the process.</summary>
-    public int Id { get; }
+    public override Task<int> Ended { get; }
 
-    public string LogFile { get; }
+    /// <summary>A <see cref="NodeStarter"/>. The folder also receives the file <c>pid</c>.</summary>
+    public static LocalNode Start(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
+        new NodeProcess(launch, folder, logged);
 
-    /// <summary>The node's log since this start.</summary>
-    public IEnumerable<string> Lines => _lines;
-
-    /// <summary>Whether the node has opened its management endpoint.</summary>
-    public bool IsListening =>
-        _lines.Any(line => line.Contains("The management endpoint listens", StringComparison.Ordinal));
-
-    /// <summary>The exit code, once the node has ended and <see cref="Lines"/> is complete.</summary>
-    public Task<int> Ended { get; }
-
-    /// <summary>Asks the node to stop. Kills the node and its children if they take longer than the patience.</summary>
-    public async Task StopAsync(TimeSpan patience)
+    public override async Task StopAsync(TimeSpan patience)
     {
         _process.StandardInput.BaseStream.Close();
         await Task.WhenAny(Ended, Task.Delay(patience));
@@ -74,8 +55,7 @@ public sealed class NodeProcess : IDisposable
         await Ended;
     }
 
-    /// <summary>Kills the node if it still runs, and waits for its end.</summary>
-    public void Dispose()
+    public override void Dispose()
     {
         if (!Ended.IsCompleted)
             _process.Kill();
@@ -89,18 +69,5 @@ public sealed class NodeProcess : IDisposable
         // Never run the callers' code on the thread that reads the log.
         await Task.Yield();
         return _process.ExitCode;
-    }
-
-    private void Record(string line)
-    {
-        _lines.Enqueue(line);
-        try
-        {
-            File.AppendAllLines(LogFile, [line]);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The node uses the same disk and reports the trouble. Its report is still in Lines.
-        }
     }
 }

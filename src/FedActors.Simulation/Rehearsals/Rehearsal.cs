@@ -63,6 +63,8 @@ public sealed class Rehearsal : IAsyncDisposable
     /// <inheritdoc cref="HospitalSetup.Proxy"/>
     public string? Proxy { get; init; }
 
+    public NodeStarter StartNode { get; init; } = NodeProcess.Start;
+
     /// <summary>The office and the processes, for a benchmark that measures them.</summary>
     public LocalFederation Federation => _federation;
 
@@ -263,14 +265,14 @@ public sealed class Rehearsal : IAsyncDisposable
         await Task.Run(() => officer.Approve(_study.Name), cancel);
     }
 
-    private NodeProcess Start(string site, string nodeFile, int restarts = 0)
+    private LocalNode Start(string site, string nodeFile, int restarts = 0)
     {
-        var node = _federation.Start(new NodeLaunch(site, nodeFile));
+        var node = _federation.Start(new NodeLaunch(site, nodeFile), StartNode);
         _ = WatchNodeAsync(node, nodeFile, restarts);
         return node;
     }
 
-    private async Task WatchNodeAsync(NodeProcess node, string nodeFile, int restarts)
+    private async Task WatchNodeAsync(LocalNode node, string nodeFile, int restarts)
     {
         var exitCode = await node.Ended;
         if (restarts > 0 && NodeLog.RunsAlready(node.Lines))
@@ -309,7 +311,7 @@ public sealed class Rehearsal : IAsyncDisposable
 
     private static bool IsHubAway(FaultException e) => e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady;
 
-    private static async Task<Fault> ExplainEndAsync(NodeProcess node) =>
+    private static async Task<Fault> ExplainEndAsync(LocalNode node) =>
         NodeLog.ExplainEnd(node.Name, await node.Ended, node.Lines, node.LogFile);
 
     private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancel)
@@ -378,7 +380,7 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     // A hospital hides a failed training from the hub, because the failure may depend on a patient. Only its log tells.
-    private void OnLogged(NodeProcess node, string line)
+    private void OnLogged(LocalNode node, string line)
     {
         var (level, message) = NodeLog.Split(line);
         if (level == "error" && node.Name != Hub)

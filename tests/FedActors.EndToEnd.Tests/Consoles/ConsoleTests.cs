@@ -15,7 +15,8 @@ public sealed class ConsoleTests : StudyFixture
     {
         await using var browser = await Chromium.StartAsync();
         await StartAsync();
-        Propose("long", "training.rounds = 100000", Hostile);
+        Federation.Brake.HoldAt(3);
+        Propose("long", "training.rounds = 1000", Hostile);
         ApproveEverywhere();
         using var console = Serve(Office.Researcher, out var link);
         var researcher = await browser.OpenAsync(link);
@@ -25,11 +26,17 @@ public sealed class ConsoleTests : StudyFixture
         await officer.SeeAsync(Hostile);
         Research($"job submit {In("long.conf")} --study trial");
         await researcher.GotoAsync($"{new Uri(link, "../jobs/trial.long")}");
-        await researcher.Locator("figure svg").First.WaitForAsync();
+        // A hospital reports its progress at most once a second.
+        while (await researcher.Locator("figure svg").CountAsync() == 0)
+        {
+            await Federation.Brake.AdvanceToAsync(Federation.Brake.Round + 1);
+            await researcher.ReloadAsync();
+        }
 
         await officer.ConfirmAsync("Withdraw", Hostile);
 
         var released = CountReleases("paris");
+        Federation.Brake.Release();
         await officer.SeeAsync("by Ada on");
         await researcher.GetByText("failed", new() { Exact = true }).WaitForAsync();
         // A trainer may have been writing its entry. The node then keeps that vector.
@@ -53,8 +60,8 @@ public sealed class ConsoleTests : StudyFixture
         using var console = Serve(olga, out var link);
         var page = await browser.OpenAsync(link);
         var menu = await browser.InspectMenuAsync(page, "operator");
-        // This job goes on with four hospitals. So its rounds lack berlin, whenever the suspension arrives.
-        Propose("long", "training.rounds = 100000");
+        Federation.Brake.HoldAt(3);
+        Propose("long", "training.rounds = 10");
         ApproveEverywhere();
         Research($"job submit {In("long.conf")} --study trial");
         var job = $"{new Uri(link, "../jobs/trial.long")}";
@@ -63,6 +70,8 @@ public sealed class ConsoleTests : StudyFixture
         await page.FollowAsync("Members");
 
         await page.ConfirmAsync("Suspend", "Maintenance.");
+        // The job goes on with four hospitals.
+        await Federation.Brake.AdvanceToAsync(6);
 
         await page.GotoAsync(job);
         var cell = page.GetByLabel("Why berlin is missing").Last;

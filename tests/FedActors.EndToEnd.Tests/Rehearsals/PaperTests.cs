@@ -7,7 +7,7 @@ using FedActors.TestKit.Reference;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 
-/// <summary>The analyses of a paper, on real node processes.</summary>
+/// <summary>The analyses of a paper, on real nodes.</summary>
 [Platform(Include = "Linux")]
 [Parallelizable(ParallelScope.All)]
 public sealed class PaperTests
@@ -136,7 +136,7 @@ public sealed class PaperTests
 
     private static void Succeed(params string[] arguments)
     {
-        var ended = Fedactors.Run(arguments);
+        var ended = Fedactors.RunHere(arguments);
         Assert.That(ended.ExitCode, Is.Zero, ended.Error);
     }
 

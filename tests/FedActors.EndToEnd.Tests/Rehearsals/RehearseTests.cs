@@ -13,44 +13,39 @@ using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 
-/// <summary><c>fedactors rehearse</c> with real node processes.</summary>
+/// <summary><c>fedactors rehearse</c> on real nodes. They are processes where a test is about processes.
+/// </summary>
 [Platform(Include = "Linux")]
 [Parallelizable(ParallelScope.All)]
 [Category("Slow")]
 public sealed class RehearseTests
 {
-    private const string Endless = "training.rounds = 100000";
     private const string Noise = "privacy { mode = patient-local, epsilon = 2 }";
 
     [Test]
-    public void Six_processes_train_the_main_sample_with_shared_noise()
+    public void Six_nodes_train_the_main_sample_with_shared_noise()
     {
         using var job = new MadeUpJob();
 
-        var (exitCode, _, progress) = Fedactors.Run("rehearse", "samples/breast-tumour/job.conf", "--out", job.Out);
+        var (exitCode, _, progress) = Fedactors.RunHere("rehearse", "samples/breast-tumour/job.conf", "--out", job.Out);
 
         Assert.That(exitCode, Is.Zero, progress);
         AssertSignedAndRecorded(job, progress);
-        var spent = Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
-            .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
-        Assert.That(spent, Is.EqualTo([2.0, 2.0, 2.0, 2.0, 2.0]).Within(1e-3));
+        Assert.That(ListSpentEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0, 2.0, 2.0]).Within(1e-3));
         Assert.That(TrainedModel.Read(job.Out).Parameters, Has.Length.EqualTo(31).And.Some.Not.Zero);
         Assert.That(Directory.GetDirectories(job.PathOf("out", "nodes")).Select(Path.GetFileName),
             Is.EquivalentTo(["hub", "amsterdam", "berlin", "madrid", "milan", "paris"]));
-        foreach (var file in (string[])["node.conf", "log", "pid"])
-            Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "berlin", file)), Is.Not.Empty);
     }
 
-    [TestCase("model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }")]
-    [TestCase("""
-        model.kind = mlp, training.batch-size = 8, inputs { sex {}, "*" { centre = 40, scale = 20 } }
-        data.query = "SELECT hospital, sex, age, sick FROM 'patients.csv'"
-        """)]
-    public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model(string settings)
+    [Test]
+    public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model()
     {
-        using var job = new MadeUpJob(settings);
+        using var job = new MadeUpJob("""
+            model.kind = mlp, training.batch-size = 8, inputs { sex {}, "*" { centre = 40, scale = 20 } }
+            data.query = "SELECT hospital, sex, age, sick FROM 'patients.csv'"
+            """);
 
-        AssertSameResult(job.JobFile, job);
+        AssertSameResult(job, Rehearse(job, exitCode: 0));
     }
 
     [Test]
@@ -63,23 +58,10 @@ public sealed class RehearseTests
             where = "site != 'milan'", data.query = "SELECT * REPLACE ({{Four}}), hospital AS site FROM 'patients.csv'"
             """);
 
-        AssertSameResult(job.JobFile, job);
+        AssertSameResult(job, Rehearse(job, exitCode: 0));
 
         var patients = JsonNode.Parse(File.ReadAllText(job.PathOf("out", "result.json")))!["patients"]!;
         Assert.That(((int)patients["total"]!, (int)patients["used"]!), Is.EqualTo((150, 100)));
-    }
-
-    [Test]
-    public void A_job_with_noise_charges_the_ledger_of_each_hospital()
-    {
-        using var job = new MadeUpJob(Noise);
-
-        AssertSignedAndRecorded(job, Rehearse(job, exitCode: 0));
-
-        var spent = Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
-            .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
-        Assert.That(spent, Is.EqualTo([2.0, 2.0, 2.0]).Within(1e-3));
-        Assert.That(job.PathOf("out", "model.json"), Does.Exist);
     }
 
     [Test]
@@ -96,8 +78,13 @@ public sealed class RehearseTests
     {
         using var job = new MadeUpJob("analysis = describe");
 
-        AssertSignedAndRecorded(job, Rehearse(job, exitCode: 0));
+        var (exitCode, _, progress) = Fedactors.Run("rehearse", job.JobFile, "--out", job.Out);
 
+        Assert.That(exitCode, Is.Zero, progress);
+        Assert.That(ListProcesses(job), Is.Empty);
+        AssertSignedAndRecorded(job, progress);
+        foreach (var file in (string[])["node.conf", "log", "pid"])
+            Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "berlin", file)), Is.Not.Empty);
         var simulated = Fedactors.RunHere("simulate", job.JobFile, "--out", job.PathOf("simulated"), "--json");
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
             Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))), simulated.Error);
@@ -110,7 +97,7 @@ public sealed class RehearseTests
     {
         using var job = WithProgram("trains");
 
-        AssertSameResult(job.JobFile, job);
+        AssertSameResult(job, Rehearse(job, exitCode: 0));
     }
 
     [Test]
@@ -168,8 +155,8 @@ public sealed class RehearseTests
     [TestCase("milan", true, Category = Needs.Programs)]
     public async Task A_killed_node_is_named_and_no_process_stays(string node, bool hasProgram)
     {
-        using var job = hasProgram ? WithProgram("trains", Endless) : new MadeUpJob(Endless);
-        using var rehearsal = await StartAsync(job, until: "Round 2 is committed");
+        using var job = hasProgram ? WithProgram("trains") : new MadeUpJob();
+        using var rehearsal = await HoldAsync(job);
 
         using var victim = FindNode(job, node);
         victim.Kill();
@@ -183,18 +170,17 @@ public sealed class RehearseTests
     [Test]
     public async Task An_exact_fit_gives_the_simulated_result_although_a_hospital_is_killed()
     {
-        using var job = new MadeUpJob("training { algorithm = newton, rounds = 50 }");
-        using var rehearsal = await StartAsync(job, until: "All hospitals have approved");
+        using var job = new MadeUpJob(
+            "model.kind = cox, target { time = days, event = sick }, training { algorithm = newton, rounds = 8 }");
+        using var rehearsal = await HoldAsync(job);
         using var victim = FindNode(job, "milan");
         victim.Kill();
+        job.Brake.Release();
 
         var (exitCode, _, error) = rehearsal.Wait();
         Assert.That(exitCode, Is.Zero, error);
         Assert.That(error, Does.Contain("Node milan was killed").And.Contain("started again"));
-        Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("simulated"));
-        Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
-            Is.EqualTo(File.ReadAllText(job.PathOf("simulated", "result.json"))));
-        Assert.That(ListProcesses(job), Is.Empty);
+        AssertSameResult(job, error);
     }
 
     [Test]
@@ -205,14 +191,17 @@ public sealed class RehearseTests
         using var other = new TcpListener(IPAddress.Loopback, port);
         other.Start();
 
-        Assert.That(Rehearse(job, exitCode: 1, "--port", $"{port}"), Does.Match("FA-8001  Node hub .*FA-7023"));
+        var (exitCode, _, error) = Fedactors.Run("rehearse", job.JobFile, "--out", job.Out, "--port", $"{port}");
+
+        Assert.That(exitCode, Is.EqualTo(1));
+        Assert.That(error, Does.Match("FA-8001  Node hub .*FA-7023"));
     }
 
     [Test]
     public async Task The_nodes_stop_when_the_command_is_killed()
     {
-        using var job = new MadeUpJob(Endless);
-        using var rehearsal = await StartAsync(job, until: "Round 2 is committed");
+        using var job = new MadeUpJob();
+        using var rehearsal = await HoldAsync(job);
         Assert.That(ListProcesses(job), Has.Count.EqualTo(5));
 
         rehearsal.Kill();
@@ -222,13 +211,14 @@ public sealed class RehearseTests
     }
 
     [Test]
-    public async Task Kept_nodes_answer_an_operator_until_the_command_is_stopped()
+    public async Task A_job_with_noise_charges_each_ledger_and_kept_nodes_answer_until_the_command_is_stopped()
     {
-        using var job = new MadeUpJob();
+        using var job = new MadeUpJob(Noise);
         var port = FreePorts.Reserve();
         var endpoint = $"127.0.0.1:{port + 1}";
         using var rehearsal =
-            await StartAsync(job, until: $"job list --node {endpoint}", "--keep", "--json", "--port", $"{port}");
+            Fedactors.Start("rehearse", job.JobFile, "--out", job.Out, "--keep", "--json", "--port", $"{port}");
+        await rehearsal.HearAsync($"job list --node {endpoint}");
 
         var shown = Fedactors.RunHere("job", "show", "trial", "--node", endpoint).Output;
         using var signal = Process.Start("sh", ["-c", $"kill -TERM {rehearsal.Id}"]);
@@ -236,14 +226,16 @@ public sealed class RehearseTests
         var (exitCode, output, error) = rehearsal.Wait();
         Assert.That(exitCode, Is.Zero, error);
         Assert.That(shown, Does.Contain("trial: done").And.Not.Contain($"{JsonNode.Parse(output)!["weightsSha256"]!}"));
+        AssertSignedAndRecorded(job, error);
+        Assert.That(ListSpentEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0]).Within(1e-3));
+        Assert.That(job.PathOf("out", "model.json"), Does.Exist);
         Assert.That(ListProcesses(job), Is.Empty);
     }
 
-    private static string AssertSameResult(string file, MadeUpJob job)
+    private static void AssertSameResult(MadeUpJob job, string progress)
     {
-        var rehearsed = Fedactors.Run("rehearse", file, "--out", job.Out);
-        var simulated = Fedactors.Run("simulate", file, "--no-comparison", "--out", job.PathOf("simulated"));
-        Assert.That((rehearsed.ExitCode, simulated.ExitCode), Is.EqualTo((0, 0)), rehearsed.Error + simulated.Error);
+        var simulated = Fedactors.RunHere("simulate", job.JobFile, "--no-comparison", "--out", job.PathOf("simulated"));
+        Assert.That(simulated.ExitCode, Is.Zero, simulated.Error);
         var models = Directory.GetFiles(job.PathOf("simulated"), "model.*");
         Assert.That(models, Has.Length.AtLeast(2));
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")),
@@ -256,8 +248,7 @@ public sealed class RehearseTests
             Assert.That(File.ReadAllBytes(exported), Is.EqualTo(File.ReadAllBytes(model)), exported);
         }
         Assert.That(ListProcesses(job), Is.Empty);
-        AssertSignedAndRecorded(job, rehearsed.Error);
-        return rehearsed.Error;
+        AssertSignedAndRecorded(job, progress);
     }
 
     // Runs the command that the export has printed.
@@ -277,20 +268,25 @@ public sealed class RehearseTests
         Assert.That($"{entries[0]!["person"]}", Is.Not.Empty);
     }
 
-    private static string Rehearse(MadeUpJob job, int exitCode, params string[] options)
+    private static string Rehearse(MadeUpJob job, int exitCode)
     {
-        var run = Fedactors.Run(["rehearse", job.JobFile, "--out", job.Out, .. options]);
+        var run = Fedactors.RunHere("rehearse", job.JobFile, "--out", job.Out);
         Assert.That(run.ExitCode, Is.EqualTo(exitCode), run.Error);
         Assert.That(ListProcesses(job), Is.Empty);
         return run.Error;
     }
 
-    private static async Task<Fedactors.RunningProcess> StartAsync(MadeUpJob job, string until, params string[] options)
+    private static async Task<Fedactors.RunningProcess> HoldAsync(MadeUpJob job)
     {
-        var rehearsal = Fedactors.Start(["rehearse", job.JobFile, "--out", job.Out, .. options]);
-        await rehearsal.HearAsync(until);
+        job.Brake.HoldAt(3);
+        var rehearsal = Fedactors.Start(job.Brake, "rehearse", job.JobFile, "--out", job.Out);
+        await rehearsal.HearAsync("Round 2 is committed");
         return rehearsal;
     }
+
+    private static IEnumerable<double> ListSpentEpsilons(MadeUpJob job) =>
+        Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
+            .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
 
     private static MadeUpJob WithProgram(string manner, string settings = "")
     {

@@ -14,25 +14,24 @@ public sealed class DatabaseOutageTests
     [Test]
     public async Task A_database_that_is_away_for_a_minute_loses_nothing_and_the_model_is_the_same()
     {
-        const int Rounds = 30;
         var port = FreePorts.Reserve();
         using var server = Postgres.Start();
-        await using var federation = new ProcessFederation(server);
-        federation.Write(
-            $"training {{ rounds = {Rounds} }}\ncohort {{ minimum = 3, attempts = 1000, deadline = 5s }}",
-            $"management.port = {port}");
-        await federation.BeginAsync();
-        await federation.WhoSaysAsync("Round 3 is committed", "hub");
+        await using var federation = new ProcessFederation(server) { Processes = [] };
+        federation.Write($"management.port = {port}");
+        await federation.StartNodesAsync();
+        var job = await HeldJob.SubmitAsync(federation, "small");
 
         server.Kill();
-        await federation.WhoSaysAsync("Job study.small pauses for", "hub");
+        var pauses = federation.SaysNextAsync("Job study.small pauses for", "hub");
+        federation.Brake.Release();
+        await pauses;
         foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
-            Assert.That(Fedactors.Run([.. command, "--node", $"127.0.0.1:{port}"]).Output,
+            Assert.That(Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{port}"]).Output,
                 Does.Contain("The hub's database does not answer."), command[0]);
         // This delay is the outage under test, not a wait for some event.
         await Task.Delay(TimeSpan.FromMinutes(1));
         server.Restart();
 
-        await federation.EndsAsUndisturbedAsync(Rounds, "hub");
+        await job.EndsAsUndisturbedAsync();
     }
 }

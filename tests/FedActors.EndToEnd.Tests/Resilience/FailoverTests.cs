@@ -1,101 +1,101 @@
-using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Versioning;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 
-/// <summary>A hub of three processes on one database loses its leader, or restarts its nodes in turn.</summary>
-[Platform(Include = "Linux")]
+/// <summary>A hub of three machines on one database loses a node. The cluster has an operator's default settings.
+/// </summary>
 [SupportedOSPlatform("linux")]
-[Category("Slow")]
-[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable(ParallelScope.All)]
 [Category(Needs.Programs)]
-public sealed class FailoverTests : IAsyncDisposable
+[Category(Needs.Root)]
+[SuppressMessage("Structure", "NUnit1032", Justification = "SharedNodes disposes the server and the network.")]
+public sealed class FailoverTests : SharedNodes
 {
-    private readonly Postgres _server = Postgres.Start();
-    private readonly ProcessFederation _federation;
-    private int _rounds;
+    private Postgres _server = null!;
+    private MachineNetwork _network = null!;
 
-    public FailoverTests() => _federation = new ProcessFederation(_server, hubNodes: 3);
-
-    public async ValueTask DisposeAsync()
+    // In a new cluster, the leader is also the first seed node.
+    [Test]
+    [Order(1)]
+    public async Task A_leader_that_loses_its_network_stops_itself_and_the_model_is_the_same()
     {
-        await _federation.DisposeAsync();
-        _server.Dispose();
+        var job = await HoldAsync("unplugged-leader");
+        var leader = await job.FindLeaderAsync();
+        var epoch = ReadEpoch();
+        await job.HoldOnlyAsync("paris");
+
+        await UnplugAndRestartAsync(leader, job);
+
+        await job.EndsAsUndisturbedAsync();
+        Assert.That(ReadEpoch(), Is.GreaterThan(epoch));
     }
 
-    // Uses the default settings, so the failover takes as long as it would for an operator.
+    [Test]
+    public async Task A_standby_node_that_loses_its_network_stops_itself_and_the_leader_stays()
+    {
+        var job = await HoldAsync("unplugged-standby");
+        var leader = await job.FindLeaderAsync();
+        var epoch = ReadEpoch();
+
+        await UnplugAndRestartAsync(Federation.Hubs.Last(hub => hub != leader), job);
+
+        await job.EndsAsUndisturbedAsync();
+        Assert.That(ReadEpoch(), Is.EqualTo(epoch));
+    }
+
     [Test]
     public async Task A_leader_that_is_killed_is_replaced_and_the_model_is_the_same()
     {
-        var (leader, others) = await BeginAsync(40);
+        var job = await HoldAsync("killed");
+        await job.HoldOnlyAsync("paris");
 
-        _federation.Signal(leader, "KILL");
-        var lost = Stopwatch.StartNew();
-        await _federation.WhoSaysAsync("is committed", others);
-        TestContext.Progress.WriteLine(
-            $"A killed leader was replaced: the next round was committed after {lost.Elapsed.TotalSeconds:F1} s.");
+        await Federation.KillAsync(await job.FindLeaderAsync());
 
-        await _federation.EndsAsUndisturbedAsync(_rounds, others);
+        await job.EndsAsUndisturbedAsync();
     }
 
     [Test]
     public async Task Nodes_that_are_stopped_one_after_another_hand_over_and_exit_cleanly()
     {
-        var (leader, others) = await BeginAsync(200);
+        var job = await HoldAsync("stopped");
+        var leader = await job.FindLeaderAsync();
 
-        // The job must still run when the leader stops. It cannot go on while a hospital sleeps.
-        _federation.Signal("berlin", "STOP");
-        foreach (var node in others.Append(leader))
+        foreach (var node in Federation.Hubs.Except([leader]).Append(leader))
         {
-            if (node == leader)
-            {
-                var goesOn = _federation.SaysNextAsync("is committed", leader);
-                _federation.Signal("berlin", "CONT");
-                await goesOn;
-            }
-            var watch = Stopwatch.StartNew();
-            _federation.Signal(node, "TERM");
-            if (node == leader)
-            {
-                var next = await _federation.WhoSaysAsync("This node now leads the hub", others);
-                var leads = watch.Elapsed;
-                await _federation.WhoSaysAsync("begins with", next);
-                var hears = watch.Elapsed;
-                await _federation.WhoSaysAsync("is open for", next);
-                TestContext.Progress.WriteLine(
-                    $"A leader that was told to stop handed over: {next} led after {leads.TotalSeconds:F1} s, spoke "
-                        + $"with all hospitals after {hears.TotalSeconds:F1} s, and opened a round after "
-                        + $"{watch.Elapsed.TotalSeconds:F1} s.");
-            }
-            Assert.That(await _federation.EndAsync(node), Is.Zero,
-                $"{node} did not exit cleanly.\n{_federation.Heard}");
-            _federation.Start(node);
-            await _federation.WhoSaysAsync(ProcessFederation.IsUp, node);
+            Assert.That(await Federation.EndAsync(node, "TERM"), Is.Zero, node);
+            await job.AdvanceAsync();
+            await Federation.StartNodesAsync();
         }
 
-        await _federation.EndsAsUndisturbedAsync(_rounds, _federation.Hubs);
+        await job.EndsAsUndisturbedAsync();
     }
 
-    // Starts all nodes and waits until a round is committed.
-    private async Task<(string Leader, string[] Others)> BeginAsync(int rounds)
+    protected override ProcessFederation CreateFederation()
     {
-        Write(rounds);
-        await _federation.StartAllAsync();
-        var leader = await _federation.WhoSaysAsync("Round 3 is committed", _federation.Hubs);
-        return (leader, [.. _federation.Hubs.Where(hub => hub != leader)]);
+        _server = Own(Postgres.Start());
+        _network = Own(new MachineNetwork(3));
+        var federation = new ProcessFederation(_server, hubNodes: 3, _network) { Processes = ["hub1", "hub2", "hub3"] };
+        federation.Write("patience = 10s, management.port = off");
+        return federation;
     }
 
-    private void Write(int rounds)
+    private long ReadEpoch() => (long)_server.Scalar("hub", "SELECT epoch FROM leader")!;
+
+    // The job goes on while the node is away.
+    private async Task UnplugAndRestartAsync(string node, HeldJob job)
     {
-        _rounds = rounds;
-        _federation.Write(
-            $$"""
-            training { rounds = {{rounds}} }
-            cohort { minimum = 3, attempts = 1000, deadline = 20s }
-            secure-aggregation { phase-deadline = 5s }
-            """, "patience = 10s, management.port = off",
-            // Hospitals keep the default settings, which these tests measure.
-            hospital: "");
+        var machine = Array.IndexOf(Federation.Hubs, node);
+        _network.Unplug(machine);
+        var advanced = job.AdvanceAsync();
+        Assert.That(await Federation.EndAsync(node), Is.EqualTo(1), "a removed node exits, so that it can be restarted");
+        Federation.Start(node);
+        // The first seed node forms its own cluster before its network returns. It must not stay in that cluster.
+        var isFirstSeed = machine == 0;
+        await Federation.WhoSaysAsync(isFirstSeed ? "is JOINING itself" : "Started up successfully", node);
+        _network.Plug(machine);
+        if (isFirstSeed)
+            Assert.That(await Federation.EndAsync(node), Is.EqualTo(1), "an isolated node exits too");
+        await Federation.StartNodesAsync();
+        await advanced;
     }
 }

@@ -5,45 +5,48 @@ using FedActors.Simulation.Rehearsals;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>A site's disk is full while it trains, and has room again later.</summary>
-[Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
-[Category("Slow")]
-[Parallelizable(ParallelScope.All)]
 [Category(Needs.Root)]
-public sealed class FullDiskTests
+public sealed class FullDiskTests : SharedNodes
 {
-    private const int Rounds = 30;
+    private readonly int _port = FreePorts.Reserve();
+    private readonly Dictionary<string, SmallDisk> _disks = [];
 
-    [TestCase("hub", "Job study.small pauses for", "database or disk is full")]
-    [TestCase("berlin", "attempt 1 ended without a sum", "FA-")]
+    // The hub comes first. After many rounds, SQLite reuses its log, and needs no room for a while.
+    [TestCase("hub", "Job study.hub pauses for", "database or disk is full")]
+    [TestCase("berlin", "ended without a sum", "FA-")]
     public async Task A_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room(
         string site, string text, string reason)
     {
-        await using var federation = new ProcessFederation();
-        var port = FreePorts.Reserve();
-        federation.Write(
-            $"training {{ rounds = {Rounds} }}\ncohort {{ minimum = 3, attempts = 1000, deadline = 5s }}",
-            $"management.port = {port}");
-        using var disk = new SmallDisk(federation.Office.PathOf(site, "state"));
-        await federation.BeginAsync();
-        await federation.WhoSaysAsync("Round 3 is committed", "hub");
+        var job = await HoldAsync(site);
 
-        disk.Fill();
-        await federation.WhoSaysAsync(text, "hub");
-        Assert.That(federation.Heard.Split('\n').Where(line => line.Contains(text, StringComparison.Ordinal)),
+        _disks[site].Fill();
+        var noticed = Federation.SaysNextAsync(text, "hub");
+        Federation.Brake.Release();
+        await noticed;
+        Assert.That(Federation.Heard.Split('\n').Where(line => line.Contains(text, StringComparison.Ordinal)),
             Has.Some.Contains(reason));
         if (site == "hub")
         {
             foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
-                Assert.That(Fedactors.Run([.. command, "--node", $"127.0.0.1:{port}"]).Output,
+                Assert.That(Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{_port}"]).Output,
                     Does.Contain("The disk of the hub's database is full. Free some space on it."), command[0]);
         }
-        disk.MakeRoom();
+        _disks[site].MakeRoom();
 
-        await federation.EndsAsUndisturbedAsync(Rounds, "hub");
+        await job.EndsAsUndisturbedAsync();
     }
 
-    /// <summary>An in-memory file system. Only root can mount it, so the test is skipped for other users.</summary>
+    protected override ProcessFederation CreateFederation()
+    {
+        var federation = new ProcessFederation { Processes = [] };
+        federation.Write($"management.port = {_port}");
+        foreach (var site in (string[])["berlin", "hub"])
+            _disks[site] = Own(new SmallDisk(federation.Office.PathOf(site, "state")));
+        return federation;
+    }
+
+    /// <summary>An in-memory file system. Only root can mount it.</summary>
     private sealed class SmallDisk : IDisposable
     {
         private readonly string _folder;

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Diagnostics;
 using System.Runtime.Versioning;
@@ -11,8 +10,8 @@ using Npgsql;
 namespace FedActors.EndToEnd.Tests.Resilience;
 
 /// <summary>
-/// Runs a hub of one or three nodes, and three hospitals, as processes. Each site keeps its journal in its
-/// own file, or in its own database on a shared server.
+/// Runs a hub of one or three nodes, and three hospitals. Each site keeps its journal in its own
+/// file, or in its own database on a shared server.
 /// </summary>
 /// <param name="server">The database server; null to keep the journals in files.</param>
 /// <param name="network">A machine for each of the hub's nodes; null: all on this one.</param>
@@ -27,45 +26,43 @@ public sealed class ProcessFederation(
     /// </summary>
     public const string IsUp = "ClusterSingletonManager state change [Start ->";
 
-    /// <summary>Exit code of a process that SIGKILL ended.</summary>
-    public const int Killed = 128 + 9;
+    // The exit code of a process that SIGKILL ended.
+    private const int Killed = 128 + 9;
 
     // Long enough for a busy machine. A passing test does not wait this long.
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    private readonly ConcurrentQueue<NodeProcess> _started = new();
     private readonly SmallFederation _files = new(hospitals ?? []);
     private readonly Dictionary<string, string> _nodes = [];
     private readonly Lock _starting = new();
-    private string _job = "";
 
     /// <summary>The program that every node runs; null for the <c>fedactors-node</c> beside the tests.</summary>
     public string? Program { get; init; }
+
+    /// <summary>The nodes that are processes; null for all. The others are <see cref="HostedNode"/>s.</summary>
+    public string[]? Processes { get; init; }
 
     public string[] Hubs { get; } = hubNodes == 1 ? ["hub"]
         : [.. Enumerable.Range(1, hubNodes).Select(number => $"hub{number}")];
 
     public IEnumerable<string> Nodes => _nodes.Keys;
 
-    public static string[] Hospitals => SmallFederation.Hospitals;
+    public string[] Hospitals => hospitals ?? SmallFederation.Hospitals;
 
     public Office Office => _files.Office;
 
     public OpenStudy Study => _files.Study;
 
-    private IReadOnlyDictionary<string, NodeProcess> Running => Office.Local.Nodes;
+    public JobBrake Brake => _files.Brake;
+
+    private IReadOnlyDictionary<string, LocalNode> Running => Office.Local.Nodes;
 
     /// <summary>Writes all files.</summary>
-    /// <param name="job">More keys of the job that <see cref="SubmitAsync"/> submits; null for no such job.</param>
     /// <param name="hub">More keys of the hub's section.</param>
-    /// <param name="cluster">More keys of the cluster, where the hub has several nodes.</param>
     /// <param name="hospital">More keys of every hospital's section.</param>
     /// <param name="hasLedgers">Whether hospitals take part in jobs with noise.</param>
-    public void Write(string? job, string hub = "", string cluster = "", string hospital = "",
-        bool hasLedgers = false)
+    public void Write(string hub, string hospital = "", bool hasLedgers = false)
     {
-        if (job is not null)
-            _job = _files.WriteJob(keys: job);
         var hubs = "";
         if (hubNodes == 1)
         {
@@ -73,21 +70,26 @@ public sealed class ProcessFederation(
         }
         else
         {
-            (var files, hubs) = _files.WriteHubNodes(hubNodes, hub, cluster, StorageOf("hub"),
+            (var files, hubs) = _files.WriteHubNodes(hubNodes, hub, cluster: "", StorageOf("hub"),
                 hosts: network?.Hosts);
             for (var i = 0; i < files.Length; i++)
                 _nodes[Hubs[i]] = files[i];
         }
         var keys = string.Join('\n', hubs, hospital, hasLedgers ? SmallFederation.PrivacySection : "");
-        foreach (var site in hospitals ?? Hospitals)
+        foreach (var site in Hospitals)
         {
             if (hasLedgers)
-                _files.WritePolicy(site, "modes = [patient-local]");
+                WritePolicy(site);
             _nodes[site] = _files.WriteHospital(site, StorageOf(site), keys);
         }
     }
 
-    /// <summary>Writes another job file and returns its path.</summary>
+    /// <summary>Writes a policy that allows many jobs, with and without noise.</summary>
+    /// <param name="rules">More keys of the policy.</param>
+    public void WritePolicy(string hospital, string rules = "") => _files.WritePolicy(
+        hospital, $"without-noise = any-hospitals, epsilon-lifetime = 20\n{rules}", !File.Exists(LedgerFile(hospital)));
+
+    /// <summary>Writes a job file and returns its path.</summary>
     public string WriteJob(string name, string keys = "") => _files.WriteJob(name, keys);
 
     /// <summary>Signs a new hospital's request, and writes its files.</summary>
@@ -97,16 +99,8 @@ public sealed class ProcessFederation(
         _nodes[hospital] = _files.WriteHospital(hospital, StorageOf(hospital));
     }
 
-    /// <summary>Starts all nodes, and submits the job.</summary>
-    public Task BeginAsync()
-    {
-        foreach (var node in Nodes)
-            Start(node);
-        return SubmitAsync();
-    }
-
     /// <summary>Submits a job as its researcher, as soon as the hub answers.</summary>
-    public Task SubmitAsync(string job = "small") => _files.SubmitAsync(job);
+    public Task SubmitAsync(string job, string keys = "") => Study.SubmitAsync(WriteJob(job, keys));
 
     /// <summary>Starts a node. A hospital has approved the study before.</summary>
     public void Start(string node)
@@ -117,33 +111,30 @@ public sealed class ProcessFederation(
         var launch = new NodeLaunch(node, _nodes[node])
         {
             Command = [.. machine, "dotnet", program],
-            Variables = Fedactors.QuickStart,
+            Variables = new Dictionary<string, string>(Fedactors.QuickStart) { [JobBrake.Variable] = Brake.Folder },
         };
         lock (_starting)
-            _started.Enqueue(Office.Local.Start(launch));
+            Office.Local.Start(launch, Processes?.Contains(node) == false ? HostedNode.Start : NodeProcess.Start);
     }
 
     /// <summary>
-    /// Starts all nodes of a clustered hub and all hospitals, and waits until each hub node is up. The hub nodes start
-    /// one at a time, because handshakes take seconds while six processes compile their code at once.
+    /// Starts each node that does not run, and waits until it is ready. The nodes of a clustered hub start one at a
+    /// time, because handshakes take seconds while six processes compile their code at once.
     /// </summary>
     public async Task StartNodesAsync()
     {
-        foreach (var node in Nodes)
+        var absent = Nodes.Where(node => !Running.TryGetValue(node, out var one) || one.Ended.IsCompleted).ToList();
+        var clustered = hubNodes > 1 ? Hubs : [];
+        foreach (var node in absent)
         {
             Start(node);
-            if (Hubs.Contains(node))
+            if (clustered.Contains(node))
                 await WhoSaysAsync("Started up successfully", node);
         }
-        foreach (var hub in Hubs)
+        foreach (var hub in clustered)
             await WhoSaysAsync(IsUp, hub);
-    }
-
-    /// <summary>As <see cref="StartNodesAsync"/>, and then submits the job.</summary>
-    public async Task StartAllAsync()
-    {
-        await StartNodesAsync();
-        await SubmitAsync();
+        foreach (var hospital in absent.Except(Hubs))
+            await WhoSaysAsync("is attached to its hub", hospital);
     }
 
     /// <summary>Waits until one of the nodes has logged the text, and returns its name. Earlier lines count.</summary>
@@ -155,10 +146,6 @@ public sealed class ProcessFederation(
 
     /// <summary>The logs of all nodes, each since its last start.</summary>
     public string Heard => string.Join('\n', Running.Keys.Select(node => $"== {node}\n{HeardOf(node)}"));
-
-    /// <summary>Whether any node has logged this, also before a restart.</summary>
-    public bool WasSaid(string text) =>
-        _started.SelectMany(process => process.Lines).Any(line => line.Contains(text, StringComparison.Ordinal));
 
     /// <summary>The node's log since its last start.</summary>
     public string HeardOf(string node) => string.Join('\n', Running[node].Lines);
@@ -175,6 +162,7 @@ public sealed class ProcessFederation(
     /// <summary>Sends a signal to the node: KILL, STOP, CONT or TERM.</summary>
     public void Signal(string node, string signal)
     {
+        Assert.That(Running[node], Is.TypeOf<NodeProcess>(), $"Name {node} among the processes.");
         using var kill = Process.Start("kill", [$"-{signal}", $"{Running[node].Id}"]);
         kill.WaitForExit();
     }
@@ -205,18 +193,11 @@ public sealed class ProcessFederation(
         return EndAsync(node);
     }
 
-    /// <summary>The SHA-256 of the final model of an undisturbed simulation of the same job.</summary>
-    public Task<string> SimulateAsync() => SmallFederation.Simulated(_job);
-
-    /// <summary>Waits until the job is done. It must have the model and the rounds of an undisturbed run.</summary>
-    public async Task EndsAsUndisturbedAsync(int rounds, params string[] hubs)
+    /// <summary>Ends running nodes with <c>kill -9</c>.</summary>
+    public async Task KillAsync(params IEnumerable<string> nodes)
     {
-        var end = $"Job study.small is done after {rounds} rounds";
-        // The job may have ended before a node restarted.
-        if (!WasSaid(end))
-            await WhoSaysAsync(end, hubs);
-        Assert.That(ResultOf("small"), Is.EqualTo(await SimulateAsync()));
-        Assert.That(CountTrainingCommits(), Is.EqualTo(rounds));
+        foreach (var node in nodes)
+            Assert.That(await EndAsync(node, "KILL"), Is.EqualTo(Killed), node);
     }
 
     /// <summary>SHA-256 of a job's model, as its researcher decrypts it. The hub must run.</summary>
@@ -240,12 +221,19 @@ public sealed class ProcessFederation(
     /// <summary>Deletes what a site keeps of its jobs.</summary>
     public void DeleteState(string site) => Directory.Delete(Office.PathOf(site, "state"), recursive: true);
 
-    /// <summary>The committed rounds of training, for a finished job without noise.</summary>
-    public int CountTrainingCommits() =>
-        Count("round-committed/1") - SmallFederation.FirstRounds - SmallFederation.FinalRounds;
-
-    /// <summary>Counts the events with this manifest in a site's journal.</summary>
-    public int Count(string manifest, string site = "hub") => ReadManifests(site).Count(one => one == manifest);
+    /// <summary>Counts the events with this manifest in the hub's journal of a job.</summary>
+    public long Count(string manifest, string job)
+    {
+        using DbConnection connection = server is null
+            ? new SqliteConnection(
+                $"Data Source={Office.PathOf("hub", "state", "state.db")};Mode=ReadOnly;Pooling=False")
+            : new NpgsqlConnection(server.ConnectionString("hub"));
+        connection.Open();
+        using var command = connection.CreateCommand();
+        command.CommandText = $"SELECT count(*) FROM journal WHERE manifest = '{manifest}' "
+            + $"AND persistence_id = 'coordinator-{Study.Qualify(job)}'";
+        return (long)command.ExecuteScalar()!;
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -273,7 +261,7 @@ public sealed class ProcessFederation(
             Office.Local.Logged -= Hear;
         }
 
-        void Hear(NodeProcess node, string line)
+        void Hear(LocalNode node, string line)
         {
             if (line.Contains("is committed", StringComparison.Ordinal))
                 Interlocked.Increment(ref committed);
@@ -287,22 +275,5 @@ public sealed class ProcessFederation(
         server?.CreateDatabase(site);
         // A simulated machine reaches the server through a Unix socket, which works even when its network is down.
         return server?.Section(site, network is null ? "127.0.0.1" : server.SocketFolder) ?? "";
-    }
-
-    // Lists the manifest of each event in a site's journal.
-    private List<string> ReadManifests(string site)
-    {
-        using DbConnection connection = server is null
-            ? new SqliteConnection(
-                $"Data Source={Office.PathOf(site, "state", "state.db")};Mode=ReadOnly;Pooling=False")
-            : new NpgsqlConnection(server.ConnectionString(site));
-        connection.Open();
-        using var command = connection.CreateCommand();
-        command.CommandText = "SELECT manifest FROM journal";
-        using var reader = command.ExecuteReader();
-        var rows = new List<string>();
-        while (reader.Read())
-            rows.Add(reader.GetString(0));
-        return rows;
     }
 }

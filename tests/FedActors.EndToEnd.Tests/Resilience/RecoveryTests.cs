@@ -20,15 +20,16 @@ public sealed class RecoveryTests
         if (isPacked && !File.Exists(packed))
             Assert.Fail("Run 'dotnet cake --target=Pack' before this test.");
         await using var federation = new ProcessFederation { Program = isPacked ? packed : null };
-        federation.Write($"training.rounds = {Rounds + 20}", "management.port = off");
-        await federation.BeginAsync();
+        federation.Write("management.port = off");
+        await federation.StartNodesAsync();
+        await federation.SubmitAsync("small", $"training.rounds = {Rounds + 20}");
         // Round 1 gives the bare startup time. The last round shows how much time 1,000 rounds add.
         foreach (var round in (int[])[1, Rounds])
         {
             for (var next = Math.Min(round, 100); next <= round; next += 100)
                 await federation.WhoSaysAsync($"Round {next} is committed", "hub");
             await federation.EndAsync("hub", "KILL");
-            var rounds = federation.Count("round-committed/1");
+            var rounds = federation.Count("round-committed/1", "small");
             var watch = Stopwatch.StartNew();
             federation.Start("hub");
             await federation.WhoSaysAsync("hospitals attached", "hub");

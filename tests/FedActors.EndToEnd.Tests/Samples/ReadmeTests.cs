@@ -21,7 +21,7 @@ public sealed class ReadmeTests
         var results = Directory.CreateTempSubdirectory("fedactors-e2e-").FullName;
         try
         {
-            var (exit, output, error) = Fedactors.Run(
+            var (exit, output, error) = Fedactors.RunHere(
                 [.. command.Select(word => word == "DIR" ? data : word), "--out", results]);
 
             Assert.That(exit, Is.Zero, error);

@@ -48,7 +48,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
     {
         federation.Study.NeedsAll = true;
         federation.Study.ApprovesAhead = false;
-        federation.Write(job: null, "patience = 10s, management.port = off", hasLedgers: true);
+        federation.Write("patience = 10s, management.port = off", hasLedgers: true);
         foreach (var (place, hospital) in Hospitals.Index())
         {
             var rows = Enumerable.Range(0, 100)

@@ -93,14 +93,19 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     {
         await _federation.DisposeAsync();
         _federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
-        var file = _federation.WriteJob(keys: "inputs { x { scale = auto } }, training { rounds = 100000 }");
+        var file = _federation.WriteJob(
+            keys: "inputs.x.scale = auto, training.rounds = 10, cohort { deadline = 3s, attempts = 1000 }");
+        _federation.Brake.HoldAt(5);
         var hub = await StartHub("patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         await Submit(hub, file);
-        await WatchUntil("3 hospitals in");
+        await _federation.Brake.WhenHeldAsync();
 
         await _federation.StartHospital("rome");
+        // The held round is offered again after each deadline, until rome is invited too.
+        await _federation.Brake.WhenHeldAsync(hospital: "rome");
+        _federation.Brake.HoldAt(10);
         await WatchUntil("4 hospitals in");
 
         await One(hub, "job abort", "small");
@@ -150,7 +155,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [Test]
     public async Task A_job_that_is_aborted_ends_and_the_next_one_takes_its_turn()
     {
-        var first = _federation.WriteJob("first", "training { rounds = 100000 }");
+        var first = _federation.WriteJob("first");
+        _federation.Brake.HoldAt(2, "study.first");
         var second = _federation.WriteJob("second");
         var hub = await StartHub();
         await Submit(hub, first);
@@ -174,21 +180,20 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [Test]
     public async Task A_paused_job_resumes_to_the_same_model_even_after_a_restart_of_the_hub()
     {
-        var file = _federation.WriteJob(keys: "training { rounds = 40 }");
+        var file = _federation.WriteJob();
         var hub = await StartHub();
         await Submit(hub, file);
         Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(HubFaults.NothingCommitted));
-        var brake = await _federation.StartBrakedHospitals();
+        _federation.Brake.HoldAt(3);
+        await _federation.StartHospitals();
+        await _federation.Brake.WhenHeldAsync();
+        await One(hub, "job pause", "small", ("reason", "maintenance"));
         await foreach (var reply in Run(hub, "job watch", "small"))
         {
-            if (reply.Text.Contains("step train", StringComparison.Ordinal))
-            {
-                await One(hub, "job pause", "small", ("reason", "maintenance"));
-                brake.Release();
-            }
             if (reply.Text.Contains("is paused", StringComparison.Ordinal))
                 break;
         }
+        _federation.Brake.Release();
         Assert.That((await One(hub, "job list")).Text, Does.Contain("paused").And.Contain("maintenance"));
         Assert.That((await One(hub, "job pause", "small")).ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(HubFaults.NothingCommitted));
@@ -203,7 +208,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
         await _federation.StopAsync("hub");
         hub = await StartHub();
-        Assert.That((await One(hub, "job list")).Text, Does.Contain("40 of 40 rounds"));
+        Assert.That((await One(hub, "job list")).Text, Does.Contain("3 of 3 rounds"));
 
         var model = await SmallFederation.Simulated(file);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(model));

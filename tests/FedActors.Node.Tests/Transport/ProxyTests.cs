@@ -142,14 +142,19 @@ public sealed class ProxyTests : IAsyncDisposable
             target { column = y, centre = 0, scale = 1 }
             """);
         var hub = await _federation.StartHubWith("large");
-        var open = LogLine.Of(hub.System, "Round study.large#1 is open");
+        _federation.Brake.HoldAt(2);
+        var hospitals = new List<NodeHost>();
         foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital, Section());
+            hospitals.Add(await _federation.StartHospital(hospital, Section()));
 
-        await open;
+        await _federation.Brake.WhenHeldAsync();
+        // Two hospitals begin their uploads. The round cannot end without the third.
+        _federation.Brake.HoldAt(2, hospital: "paris");
+        await NodeHistory.WaitFor(hospitals[0], "berlin trained study.large#2");
         _proxy!.Kill();
         await _proxy.WaitForExitAsync();
         await StartProxy("");
+        _federation.Brake.Release();
 
         await EndsWithTheModelOf(job, hub, "large");
     }

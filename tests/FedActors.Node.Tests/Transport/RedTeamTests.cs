@@ -123,8 +123,9 @@ public sealed class RedTeamTests : IAsyncDisposable
         }
 
         // Repeat all attacks in a loop while the federation trains.
-        foreach (var hospital in SmallFederation.Hospitals)
-            await _federation.StartHospital(hospital);
+        _federation.Brake.HoldAt(2);
+        await _federation.StartHospitals();
+        await _federation.Brake.WhenHeldAsync();
         var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
             TimeSpan.FromSeconds(90));
         await using (var inside = Attack())
@@ -134,6 +135,7 @@ public sealed class RedTeamTests : IAsyncDisposable
                 foreach (var (_, send) in ControlMessages().Where(attack => attack.What != "remote deployment"))
                     send(inside);
                 await inside.WhenRead(Madrid);
+                _federation.Brake.Release();
             }
             while (!training.IsCompleted);
         }

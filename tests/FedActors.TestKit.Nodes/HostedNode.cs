@@ -1,0 +1,50 @@
+using FedActors.Data;
+using FedActors.Node.Configuration;
+using FedActors.Node.Hosting;
+using FedActors.Protocol.Faults;
+using FedActors.Simulation.Rehearsals;
+
+namespace FedActors.TestKit;
+
+/// <summary>
+/// A real node, with its own files, ports and TLS, in the test's process. Most of a new process's cost is compiling
+/// code, and these nodes share that. Only a node that gets a signal or a network of its own must be a process.
+/// </summary>
+public sealed class HostedNode : LocalNode
+{
+    private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private HostedNode(NodeLaunch launch, string folder, Action<LocalNode, string> logged)
+        : base(launch.Name, folder, logged) => Ended = Task.Run(() => RunAsync(launch.NodeFile));
+
+    public override int Id => Environment.ProcessId;
+
+    public override Task<int> Ended { get; }
+
+    /// <summary>A <see cref="NodeStarter"/>.</summary>
+    public static LocalNode Start(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
+        new HostedNode(launch, folder, logged);
+
+    public override Task StopAsync(TimeSpan patience)
+    {
+        _stop.TrySetResult();
+        return Ended;
+    }
+
+    public override void Dispose() => StopAsync(TimeSpan.Zero).Wait();
+
+    private async Task<int> RunAsync(string file)
+    {
+        try
+        {
+            await using var node = await NodeHost.StartAsync(
+                NodeFile.Read(file), TimeProvider.System, HospitalTrainers.Load, new LogListener(Record));
+            return await Task.WhenAny(_stop.Task, node.System.WhenTerminated) == _stop.Task ? 0 : 1;
+        }
+        catch (FaultException refused)
+        {
+            Record(refused.Message);
+            return (int)refused.ExitCode;
+        }
+    }
+}
