@@ -3,12 +3,16 @@
 #load "packaging/pack.cake"
 #load "tests/performance.cake"
 
+using System.Collections.Concurrent;
+
 var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
 var data = Argument("data", "");
 const string solution = "FedActors.sln";
 const string imageTests = "tests/FedActors.Images.Tests";
 const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
+const string nodeTests = "tests/FedActors.Node.Tests";
+const string pythonTests = "python/tests";
 const string artifacts = "artifacts";
 
 Task("Clean").Does(() =>
@@ -36,21 +40,28 @@ Task("Test").IsDependentOn("Build").Does(() =>
 Task("BuildImages").Does(() => BuildProject(imageTests, isLint: false));
 
 // All other tests: see tests/README.md. Each part runs even if an earlier one failed.
-Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").DeferOnError()
-    .Does(() =>
+Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").Does(() =>
+{
+    var projects = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}").Order();
+    string[] longest = ["tests/FedActors.Simulation.Tests", "tests/FedActors.Structure.Tests", pythonTests];
+    var waiting = new ConcurrentQueue<string>(longest.Union(projects).Except([endToEndTests, nodeTests]));
+    var failed = new ConcurrentQueue<string>();
+
+    // Tests on nodes often wait. The other projects fill the processors meanwhile.
+    Parallel.Invoke(() => TestFrom(endToEndTests), () => TestFrom(nodeTests));
+    if (!failed.IsEmpty)
+        throw new CakeException($"Tests have failed in {string.Join(", ", failed)}.");
+
+    void TestFrom(string part)
     {
-        // Most projects keep only one processor busy. These two take about as long as all others together.
-        string[] longest = ["tests/FedActors.Node.Tests", "tests/FedActors.Structure.Tests"];
-        var others = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}")
-            .Except(longest.Append(endToEndTests)).Order().ToArray();
-        System.Threading.Tasks.Parallel.Invoke(() => TestExtended(longest), () => TestExtended(others));
-    })
-    .Does(() => TestExtended(endToEndTests))
-    .Does(() =>
-    {
-        if (StartProcess("/usr/bin/python3", "-m unittest discover -s python/tests") != 0)
-            throw new CakeException("The tests of the Python module failed.");
-    });
+        do
+        {
+            if (TestExtended(part) != 0)
+                failed.Enqueue(part);
+        }
+        while (waiting.TryDequeue(out part));
+    }
+});
 
 // The tests that repeat a training or the fault simulator many times. CI runs their neighbours with few runs.
 Task("ManyRuns").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
@@ -154,18 +165,13 @@ RunTarget(target);
 // A test that passes is silent by default, but these targets exist for their figures.
 ProcessArgumentBuilder ShowOutput(ProcessArgumentBuilder arguments) => arguments.Append("-- NUnit.ConsoleOut=1");
 
-// Runs each project, also if an earlier one fails. The first step does not reach the tests of images, so all run here.
-void TestExtended(params string[] projects)
+// Returns the exit code. The first step does not reach the tests of images, so all of them run here.
+int TestExtended(string part)
 {
-    var failed = new List<string>();
-    foreach (var project in projects)
-    {
-        var selection = project == imageTests ? "--filter TestCategory!=Measurement" : "--settings tests/extended.runsettings";
-        if (StartProcess("dotnet", $"test {project} --configuration {configuration} --no-build {selection}") != 0)
-            failed.Add(project);
-    }
-    if (failed.Count > 0)
-        throw new CakeException($"Tests have failed in {string.Join(", ", failed)}.");
+    if (part == pythonTests)
+        return StartProcess("/usr/bin/python3", $"-m unittest discover -s {part}");
+    var selection = part == imageTests ? "--filter TestCategory!=Measurement" : "--settings tests/extended.runsettings";
+    return StartProcess("dotnet", $"test {part} --configuration {configuration} --no-build {selection}");
 }
 
 // The programs are compiled ahead, because the extended tests start them hundreds of times.
