@@ -136,9 +136,12 @@ public sealed class SimulateTests
         string strategy, params int[] rounds)
     {
         string[] command = ["simulate", Job, "--no-comparison", "--set", strategy, "--rounds", "30", "--out"];
+        var log = Path.Combine(Out("killed"), "rounds.jsonl");
         foreach (var round in rounds)
         {
             using var run = await HoldAfterAsync(round, [.. command, Out("killed")]);
+            Assert.That(() => File.Exists(log) ? File.ReadAllText(log).Count('\n') : 0,
+                Is.EqualTo(round).After(60_000, 20));
             run.Kill();
             var (exit, _, error) = run.Wait();
             Assert.That(exit, Is.EqualTo(137), error);
@@ -366,7 +369,7 @@ public sealed class SimulateTests
         var brake = new JobBrake(Out("brake"));
         brake.HoldAt(SumsBeforeTraining + trainingRound + 1);
         var run = Fedactors.Start(brake, command);
-        await run.HearAsync($"round {trainingRound}/");
+        await brake.WhenHeldAsync();
         return run;
     }
 

@@ -112,8 +112,10 @@ public sealed class HubClusterTests : IAsyncDisposable
             link.Refuse();
         hub.Links[0].Cut();
 
-        // The old leader may still commit these rounds, but cannot finish the job.
+        // The old leader keeps committing rounds, but cannot finish the job.
+        var goesOn = LogLine.Of(hub.Nodes[0].System, "is committed");
         _federation.Brake.HoldAt(Rounds);
+        await goesOn;
         // In production, the process exits when this task completes.
         await hub.Nodes[0].System.WhenTerminated.WaitAsync(Patience);
         await hub.Nodes[0].DisposeAsync();

@@ -51,7 +51,7 @@ public static class Fedactors
             Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
             Environment.GetEnvironmentVariable, TimeProvider.System);
         var exit = new AllCommands(terminal, SimulationRun.RunAsync, HostedNode.Start).RunAsync(arguments);
-        return (exit.GetAwaiter().GetResult(), output.ToString(), error.ToString());
+        return (exit.WaitAsync(Patience).GetAwaiter().GetResult(), output.ToString(), error.ToString());
     }
 
     public static RunningProcess Start(params string[] arguments) => Start([], arguments);

@@ -28,7 +28,8 @@ public sealed class HostedNode : LocalNode
     public override Task StopAsync(TimeSpan patience)
     {
         _stop.TrySetResult();
-        return Ended;
+        // Nothing can kill this node. If it hangs, its test fails.
+        return Ended.WaitAsync(TimeSpan.FromMinutes(3));
     }
 
     public override void Dispose() => StopAsync(TimeSpan.Zero).Wait();

@@ -76,7 +76,8 @@ public sealed class JobBrake(string folder)
 
     private async Task PassAsync(HospitalSite site, JobTrainer.Train task)
     {
-        if (!Holds(site, task))
+        // The hub offers the round to nobody until all hospitals have said that they are ready.
+        if (task.AsksOnly || !Holds(site, task))
             return;
         Directory.CreateDirectory(Path.Combine(folder, $"{task.Offer.Id.Job}#{task.Offer.Id.Round}#{site.Hospital}"));
         using var polls = new PeriodicTimer(PollInterval);

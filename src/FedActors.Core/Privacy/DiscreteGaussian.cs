@@ -74,7 +74,7 @@ public sealed class DiscreteGaussian
     /// <summary>The sampler that this process shares for a variance, so that its tables are built once.</summary>
     internal static DiscreteGaussian GetShared(Rational variance)
     {
-        if (Shared.Count >= MostShared)
+        if (Shared.Count >= MostShared && !Shared.ContainsKey(variance))
             Shared.Clear();
         return Shared.GetOrAdd(variance, key => new(() => new DiscreteGaussian(key))).Value;
     }

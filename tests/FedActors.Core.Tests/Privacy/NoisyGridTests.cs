@@ -1,5 +1,6 @@
 using CsCheck;
 using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
@@ -30,6 +31,17 @@ public sealed class NoisyGridTests
         grid.ToReals(released, values);
         var expected = start.Zip(values, (weight, value) => 0.999 * weight - 0.01 * value);
         Assert.That(moved, Is.EqualTo(expected).Within(1e-12));
+    }
+
+    [Test]
+    public void Only_equal_variances_share_a_table_of_noise()
+    {
+        Rational[] variances = [new(301, 3), new(301, 2), new(302, 3)];
+
+        var samplers = Array.ConvertAll(variances, DiscreteGaussian.GetShared);
+
+        Assert.That(samplers.Select(sampler => sampler.Variance), Is.EqualTo(variances));
+        Assert.That(DiscreteGaussian.GetShared(new Rational(302, 3)), Is.SameAs(samplers[^1]));
     }
 
     [Test]

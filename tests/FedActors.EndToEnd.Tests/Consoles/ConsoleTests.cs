@@ -16,7 +16,7 @@ public sealed class ConsoleTests : StudyFixture
         await using var browser = await Chromium.StartAsync();
         await StartAsync();
         Federation.Brake.HoldAt(3);
-        Propose("long", "training.rounds = 1000", Hostile);
+        Propose("long", "training.rounds = 100", Hostile);
         ApproveEverywhere();
         using var console = Serve(Office.Researcher, out var link);
         var researcher = await browser.OpenAsync(link);

@@ -280,7 +280,7 @@ public sealed class RehearseTests
     {
         job.Brake.HoldAt(3);
         var rehearsal = Fedactors.Start(job.Brake, "rehearse", job.JobFile, "--out", job.Out);
-        await rehearsal.HearAsync("Round 2 is committed");
+        await job.Brake.WhenHeldAsync();
         return rehearsal;
     }
 

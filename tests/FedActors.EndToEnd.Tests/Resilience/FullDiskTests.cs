@@ -13,10 +13,25 @@ public sealed class FullDiskTests : SharedNodes
     private readonly Dictionary<string, SmallDisk> _disks = [];
 
     // The hub comes first. After many rounds, SQLite reuses its log, and needs no room for a while.
-    [TestCase("hub", "Job study.hub pauses for", "database or disk is full")]
-    [TestCase("berlin", "ended without a sum", "FA-")]
-    public async Task A_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room(
-        string site, string text, string reason)
+    [Test]
+    [Order(1)]
+    public Task A_hubs_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room() =>
+        FillAndFreeAsync("hub", "Job study.hub pauses for", "database or disk is full");
+
+    [Test]
+    public Task A_hospitals_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room() =>
+        FillAndFreeAsync("berlin", "ended without a sum", "FA-");
+
+    protected override ProcessFederation CreateFederation()
+    {
+        var federation = new ProcessFederation { Processes = [] };
+        federation.Write($"management.port = {_port}");
+        foreach (var site in (string[])["berlin", "hub"])
+            _disks[site] = Own(new SmallDisk(federation.Office.PathOf(site, "state")));
+        return federation;
+    }
+
+    private async Task FillAndFreeAsync(string site, string text, string reason)
     {
         var job = await HoldAsync(site);
 
@@ -35,15 +50,6 @@ public sealed class FullDiskTests : SharedNodes
         _disks[site].MakeRoom();
 
         await job.EndsAsUndisturbedAsync();
-    }
-
-    protected override ProcessFederation CreateFederation()
-    {
-        var federation = new ProcessFederation { Processes = [] };
-        federation.Write($"management.port = {_port}");
-        foreach (var site in (string[])["berlin", "hub"])
-            _disks[site] = Own(new SmallDisk(federation.Office.PathOf(site, "state")));
-        return federation;
     }
 
     /// <summary>An in-memory file system. Only root can mount it.</summary>

@@ -22,10 +22,12 @@ public sealed class RecoveryTests
         await using var federation = new ProcessFederation { Program = isPacked ? packed : null };
         federation.Write("management.port = off");
         await federation.StartNodesAsync();
-        await federation.SubmitAsync("small", $"training.rounds = {Rounds + 20}");
+        federation.Brake.HoldAt(2);
+        await federation.SubmitAsync("small", $"training.rounds = {Rounds}");
         // Round 1 gives the bare startup time. The last round shows how much time 1,000 rounds add.
         foreach (var round in (int[])[1, Rounds])
         {
+            federation.Brake.HoldAt(round + 1);
             for (var next = Math.Min(round, 100); next <= round; next += 100)
                 await federation.WhoSaysAsync($"Round {next} is committed", "hub");
             await federation.EndAsync("hub", "KILL");

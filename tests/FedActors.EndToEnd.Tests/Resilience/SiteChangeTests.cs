@@ -27,6 +27,7 @@ public sealed class SiteChangeTests : SharedNodes
     public async Task A_hospital_that_slept_through_its_round_is_left_out_of_it_and_takes_part_in_the_next()
     {
         var job = await HoldAsync("slept", "cohort { minimum = 4, deadline = 8s }");
+        await Federation.Brake.WhenHeldAsync(job.FullName, "berlin");
 
         Federation.Signal("berlin", "STOP");
         await AdvanceUntilAsync(job, hospitals: 4);

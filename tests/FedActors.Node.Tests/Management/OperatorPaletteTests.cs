@@ -214,7 +214,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(model));
         Assert.That((await One(hub, "job export", "small")).Text, Does.Contain(model));
         Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(HubFaults.JobIsOver));
-        var shown = await One(hub, "rounds show", $"{SmallFederation.FirstRounds + 40}");
+        var shown = await One(hub, "rounds show", $"{SmallFederation.FirstRounds + 3}");
         Assert.That(shown.ReadJson()["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
         Assert.That(shown.Text, Does.Contain("In:       berlin, madrid, paris").And.Contain("Out:      none"));
         Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(HubFaults.RoundUnknown));
