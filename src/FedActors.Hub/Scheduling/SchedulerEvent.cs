@@ -7,7 +7,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// An event in the journal of the job scheduler. New kinds may be added; existing kinds never change.
+/// An event in the journal of the job scheduler.
 /// </summary>
 public abstract record SchedulerEvent(DateTimeOffset At)
 {
@@ -83,7 +83,7 @@ public static class JobStages
     public static bool IsOver(this JobStage stage) => stage is JobStage.Done or JobStage.Failed or JobStage.Aborted;
 }
 
-/// <summary>The stage of a job. The numbers are frozen because the scheduler's journal holds them.</summary>
+/// <summary>The stage of a job. The scheduler's journal holds its numbers.</summary>
 public enum JobStage
 {
     /// <summary>The job waits, for example for enough hospitals.</summary>

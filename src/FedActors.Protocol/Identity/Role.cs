@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Identity;
 
-/// <summary>What a member of a federation is. The numbers are frozen, because journals hold them.</summary>
+/// <summary>What a member of a federation is. Journals hold its numbers.</summary>
 public enum Role
 {
     Hub = 1,

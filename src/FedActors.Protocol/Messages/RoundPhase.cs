@@ -1,6 +1,6 @@
 namespace FedActors.Protocol.Messages;
 
-/// <summary>The phase of an attempt. The numbers are frozen because journals and records hold them.</summary>
+/// <summary>The phase of an attempt. Journals and records hold its numbers.</summary>
 public enum RoundPhase
 {
     NotOpened = 0,

@@ -203,7 +203,7 @@ public enum OfferStage
     Confirmed = 3,
 }
 
-/// <summary>Why a hospital is not in a round's sum. The numbers are frozen because journals hold them.</summary>
+/// <summary>Why a hospital is not in a round's sum. Journals hold its numbers.</summary>
 public enum DropReason
 {
     /// <summary>The hospital sent nothing before the deadline.</summary>

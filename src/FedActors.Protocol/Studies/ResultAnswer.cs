@@ -4,7 +4,7 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.Studies;
 
-/// <summary>What a hospital says about a result. The numbers are frozen, because signatures cover them.</summary>
+/// <summary>What a hospital says about a result. Signatures cover its numbers.</summary>
 public enum ResultVerdict
 {
     /// <summary>The hospital signs nothing.</summary>

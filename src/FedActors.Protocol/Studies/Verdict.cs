@@ -1,7 +1,7 @@
 namespace FedActors.Protocol.Studies;
 
 /// <summary>
-/// Where a study or a job stands at one hospital. The numbers are frozen, because messages hold them.
+/// Where a study or a job stands at one hospital. Messages hold its numbers.
 /// </summary>
 public enum Verdict
 {

@@ -70,6 +70,8 @@ public static class Dossier
 
     private static IEnumerable<Fact> ListSafeguards() =>
     [
+        new("Warning", "Do not use this version of FedActors with real patients. Reviews have broken several of these "
+            + "safeguards: see \"Broken promises\" in SECURITY.md."),
         new("Approval", "Nothing leaves before the data officer has approved. A wider study needs a new decision. The "
             + "officer can withdraw at any time, and can choose to see each result before the researchers do."),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
