@@ -121,11 +121,17 @@ public sealed class ProxyTests : IAsyncDisposable
     [Test]
     public async Task A_proxy_that_cuts_silent_connections_early_changes_nothing()
     {
-        await StartProxy("Timeout 1");
-        var job = _federation.WriteJob(keys: "training.rounds = 30");
+        await StartProxy("Timeout 1\nLogLevel Info");
+        var job = _federation.WriteJob();
+        _federation.Brake.HoldAt(2, hospital: "paris");
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital, Section());
+        await _federation.Brake.WhenHeldAsync();
+
+        var cuts = CountCuts();
+        Assert.That(CountCuts, Is.AtLeast(cuts + SmallFederation.Hospitals.Length).After(60_000, 50));
+        _federation.Brake.Release();
 
         await EndsWithTheModelOf(job, hub);
     }
@@ -158,6 +164,9 @@ public sealed class ProxyTests : IAsyncDisposable
 
         await EndsWithTheModelOf(job, hub, "large");
     }
+
+    private int CountCuts() =>
+        File.ReadLines(_federation.Office.PathOf("proxy.log")).Count(line => line.Contains("Idle Timeout"));
 
     private string Section(string login = "") => $$"""proxy { address = "http://127.0.0.1:{{_port}}", {{login}} }""";
 
