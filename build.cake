@@ -86,6 +86,21 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
     },
 }));
 
+// Attacks differential privacy with new hostile jobs for --minutes=N. With --seed=N, it begins at that seed.
+Task("Neighbours").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "Name=New_seeds_find_no_patient_who_changes_more",
+    Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
+    EnvironmentVariables =
+    {
+        ["FEDACTORS_FUZZ_MINUTES"] = Argument("minutes", "1"),
+        ["FEDACTORS_FUZZ_SEED"] = Argument("seed", ""),
+    },
+}));
+
 // Deals the stroke trial and the biopsies to hospitals 200 times, and counts the findings of the checks.
 Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {

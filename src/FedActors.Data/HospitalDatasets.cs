@@ -43,14 +43,38 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop)
     {
         using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
-        var patients = Read(job, snapshots.Open(snapshot));
-        if (job.Job.HasNoise)
-            OwnChecks.Run(job, patients);
+        var stored = snapshots.Open(snapshot);
+        var patients = job.Job.HasNoise ? OpenWithoutPatients(job, stored) : Open(job, stored);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
         return patients with { Close = open.CloseAsync };
     }
 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
+
+    private JobPatients Open(AnalysisRun run, Snapshot snapshot)
+    {
+        var own = Read(run, snapshot);
+        var trainer = trainers.Open(run, (TabularTrainer)own.Trainer,
+            training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source));
+        return own with { Trainer = trainer };
+    }
+
+    // Everything that can refuse a job with noise gets this view, so no refusal depends on a row.
+    private JobPatients OpenWithoutPatients(AnalysisRun run, Snapshot snapshot)
+    {
+        var nobody = Open(run, snapshot.WithoutPatients());
+        return nobody with { ReadLater = ReadAfterCharge };
+
+        JobPatients ReadAfterCharge()
+        {
+            var patients = Read(run, snapshot);
+            OwnChecks.Run(run, patients);
+            if (nobody.Trainer is not JobProgram program)
+                return patients;
+            program.Admit(PatientFolder.Create((TrainingJob)run.Model!, patients.Train, patients.Test, snapshot.Source));
+            return patients with { Trainer = program };
+        }
+    }
 
     private JobPatients Read(AnalysisRun run, Snapshot snapshot)
     {
@@ -67,9 +91,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var table = snapshot.Table.Keep(columns).AddVariables(run);
         var own = snapshot.HoldOut(run.Limits.HeldOut).Select(filter.Apply, table);
         var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
-        var trainer = trainers.Open(
-            run, tables, training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source));
-        return new JobPatients(own.Train, own.Test, trainer)
+        return new JobPatients(own.Train, own.Test, tables)
         {
             Excluded = own.Excluded,
             WantsAdvice = true,

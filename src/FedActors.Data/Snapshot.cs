@@ -81,6 +81,18 @@ public sealed class Snapshot
         return _usual with { Train = train, Test = _all.Where(row => _places[row] < share) };
     }
 
+    /// <summary>The snapshot of the same dataset, if it had no patients.</summary>
+    public Snapshot WithoutPatients()
+    {
+        var nobody = new Records(Table.WithoutRows(), [], []);
+        // Only whether there are places is kept. That follows from the query's columns.
+        double[] places = _places.Length == 0 ? [] : [0];
+        return new Snapshot(_header, new HospitalRecords(_usual.Hospital, nobody, nobody), nobody, places)
+        {
+            Marks = PatientMarks.Compute(nobody),
+        };
+    }
+
     /// <summary>Whether both have the same rows of the same patients, in each column that both have.</summary>
     public bool HasSameRows(Snapshot other)
     {

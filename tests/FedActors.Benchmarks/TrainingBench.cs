@@ -66,7 +66,7 @@ public static class TrainingBench
             steps with { BatchSize = batch }, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
 
         void Noisy() => new PrivateTraining(plan, sums, SecureRandomSource.Instance)
-            .TrainAsync(trainer, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
+            .TrainAsync(trainer.SplitGradients, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
     }
 
     private static PatientTable MadeUp(ImmutableArray<string> features, int rows, ModelPlan model)

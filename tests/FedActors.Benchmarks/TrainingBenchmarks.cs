@@ -58,15 +58,4 @@ public class TrainingBenchmarks
         for (var step = 0; step < Rows / Batch; step++)
             _model.LossAndGradient(_parameters, batches.Next(), _gradient);
     }
-
-    [Benchmark(OperationsPerInvoke = Rows / Batch)]
-    public void ClippedSum()
-    {
-        for (var step = 0; step < Rows / Batch; step++)
-        {
-            for (var i = 0; i < Batch; i++)
-                _order[i] = step * Batch + i;
-            _model.ClippedGradientSum(_parameters, PatientBatch.Of(_patients, _order.AsSpan(0, Batch)), 1, _gradient);
-        }
-    }
 }

@@ -75,28 +75,16 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
             return ValueTask.CompletedTask;
         }
 
-        public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
-            new(new OneCellEach(ListCells(patients)));
+        public ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop)
+        {
+            var cells = ListCells(patients);
+            return new(new PatientVectors(cells.Length, (patient, vector) => vector[cells[patient]] = 1));
+        }
 
         private int[] ListCells(JobPatients patients)
         {
             var x = patients.Train.Table.Find("x")!;
             return [.. patients.Train.FirstRows.Select(row => x.Number(row) >= Threshold ? 1 : 0)];
-        }
-    }
-
-    private sealed class OneCellEach(int[] cells) : IClipsPatients
-    {
-        public int Patients => cells.Length;
-
-        public ValueTask ClippedSumAsync(
-            ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-            CancellationToken stop)
-        {
-            sum.Span.Clear();
-            foreach (var patient in patients.Span)
-                sum.Span[cells[patient]] += Math.Min(1, clip);
-            return ValueTask.CompletedTask;
         }
     }
 }

@@ -145,8 +145,10 @@ internal sealed class AuditedHospitals : IDisposable
             answers.Enqueue(new Answer(hospital, question.GetType().Name, answer.ToArray(), [.. columns]));
         }
 
-        public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+        public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
             patients.SplitByPatientAsync(question, stop);
+
+        public IJobData ReadPatients() => patients.ReadPatients();
 
         public ValueTask CloseAsync() => patients.CloseAsync();
     }

@@ -93,7 +93,7 @@ internal class NoisyRun
             Assert.That((await step.PrepareAsync(patients)).Fault, Is.Null);
             var noise = new NoiseSource(random, (long)Math.Max(1, NominalFactor * patients.Train.Count));
             var input = new StepInput(name, patients, round.Code, 0) { Noise = noise };
-            Assert.That((await step.AnswerAsync(input, vector, default)).Cause, Is.Null);
+            Assert.That((await step.AnswerAsync(input, vector, default)).PatientFailure, Is.Null);
             sum.Add(vector);
         }
         return round.Code.Decode(sum.Words.ToArray(), Hospitals.Length)!;

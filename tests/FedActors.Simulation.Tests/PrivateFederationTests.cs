@@ -42,13 +42,13 @@ public sealed class PrivateFederationTests
         Assert.That(records.Select(record => record.Included.Length), Is.All.EqualTo(5));
 
         var logistic = (IPerPatientModel)ModelCatalog.Create(plan.Bind().Model);
-        var (expected, sum, one) = (new double[5], new double[5], new double[5]);
+        var (expected, sum) = (new double[5], new double[5]);
         for (var round = 0; round < 3; round++)
         {
             Array.Clear(sum);
             foreach (var site in sites)
             {
-                logistic.ClippedGradientSum(expected, PatientBatch.All(site.Patients), 0.5, one);
+                var one = Releases.AddAll(Releases.Split(logistic, expected, site.Patients), sum.Length, clip: 0.5);
                 TensorPrimitives.Add(sum, one, sum);
             }
             var patients = sites.Sum(site => site.Patients.Units);

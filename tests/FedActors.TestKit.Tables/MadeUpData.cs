@@ -10,7 +10,7 @@ namespace FedActors.TestKit;
 
 /// <summary>Stands for a hospital's patients. Its answers differ from hospital to hospital and from round to round, so
 /// that a sum shows which updates it holds.</summary>
-public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingData, ITrainer, IClipsPatients
+public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingData, IPatientGradients
 {
     public const int PatientsEach = 12;
 
@@ -40,18 +40,14 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
         return new(new TrainingResult(PatientsEach, Loss: 1));
     }
 
-    public ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-        CancellationToken stop)
-    {
-        sum.Span.Fill(clip / sum.Length);
-        return ValueTask.CompletedTask;
-    }
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
+        new PatientVectors(PatientsEach, (_, vector) => vector.Fill(1.0 / PatientsEach / vector.Length));
 
     public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         throw new NotSupportedException("No simulated job evaluates.");
 
-    public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) => new(this);
+    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+        new(SplitGradients(default));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

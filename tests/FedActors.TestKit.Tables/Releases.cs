@@ -14,17 +14,21 @@ public static class Releases
     public static void Local(
         TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients, long nominal,
         IRandomSource random, double[] update) => OnGrid(job, grid, random)
-        .TrainAsync(new Clipper(model, patients), nominal, parameters, update, CancellationToken.None).AsTask().Wait();
+        .TrainAsync(weights => Split(model, weights, patients), nominal, parameters, update, default).AsTask().Wait();
 
     public static void Release(
         TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients,
-        IRandomSource random, long[] released) => OnGrid(job, grid, random)
-        .ReleaseAsync(new Clipper(model, patients), parameters, released, CancellationToken.None).AsTask().Wait();
+        IRandomSource random, long[] released) => SumOnGrid(job, grid, random)
+        .ReleaseAsync(Split(model, parameters, patients), released, CancellationToken.None).AsTask().Wait();
 
     public static void Release(
         TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients,
-        NoiseStream noise, long[] released) => SumOnGrid(job, grid, SecureRandomSource.Instance)
-        .ReleaseAsync(new Clipper(model, patients), parameters, noise, released, CancellationToken.None).AsTask().Wait();
+        NoiseStream noise, long[] released)
+    {
+        var sums = SumOnGrid(job, grid, SecureRandomSource.Instance);
+        var sum = sums.DrawAndAddAsync(Split(model, parameters, patients), noise, default).AsTask().Result;
+        grid.Release(sum, job.Noise!.WeightCap, noise, released);
+    }
 
     /// <summary>The job's training, but on this grid.</summary>
     public static PrivateTraining OnGrid(TrainingJob job, NoisyGrid grid, IRandomSource random) =>
@@ -33,17 +37,14 @@ public static class Releases
     private static NoisySum SumOnGrid(TrainingJob job, NoisyGrid grid, IRandomSource random) =>
         new(job.Noise!, hospitals: 3, random) { Grid = grid };
 
-    private sealed class Clipper(IPerPatientModel model, PatientTable table) : IClipsPatients
-    {
-        public int Patients => table.Units;
+    /// <summary>The sum of each patient's gradients, one patient at a time.</summary>
+    public static IPatientVectors Split(IModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
+        TabularTrainer.SplitGradients(model, weights, table, averagesRows: false);
 
-        public ValueTask ClippedSumAsync(
-            ReadOnlyMemory<double> parameters, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-            CancellationToken stop)
-        {
-            model.ClippedGradientSum(
-                parameters.Span, PatientBatch.OfUnits(table, patients.Span, new int[table.Rows]), clip, sum.Span);
-            return ValueTask.CompletedTask;
-        }
+    /// <summary>The clipped sum of all patients, before any noise.</summary>
+    public static double[] AddAll(IPatientVectors patients, int length, double clip)
+    {
+        int[] all = [.. Enumerable.Range(0, patients.Patients)];
+        return ClippedSum.AddAsync(patients, all, length, clip, default).AsTask().Result.Values.ToArray();
     }
 }

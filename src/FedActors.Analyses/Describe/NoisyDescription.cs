@@ -92,17 +92,17 @@ internal sealed class NoisyDescription
         return new PatientNeed("for a noise that is smaller than the sampling error", Groups * ofGroup, Events: 0);
     }
 
-    private RowWriter BindRows(Records records)
+    private RowWriter BindRows(Tables.Table table)
     {
-        var groups = _by?.Value.Evaluate(records);
-        var values = _columns.Select(column => column.Value.Evaluate(records)).ToArray();
+        var groups = _by?.Value.Bind(table);
+        var values = _columns.Select(column => column.Value.Bind(table)).ToArray();
         var length = GroupLength;
         return (row, cells) =>
         {
-            var at = (int)(groups?[row] ?? 0) * length;
+            var at = (int)(groups?.Invoke(row) ?? 0) * length;
             for (var k = 0; k < values.Length; k++)
             {
-                _columns[k].Add(values[k][row], Weight, cells[at..]);
+                _columns[k].Add(values[k](row), Weight, cells[at..]);
                 at += _columns[k].Cells;
             }
         };

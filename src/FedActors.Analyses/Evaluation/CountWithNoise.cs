@@ -57,10 +57,10 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         };
 
     // Each patient adds 1 to one count. A held-out patient counts with the outcome of her first row.
-    private ValueTask<IClipsPatients> Split(JobPatients patients, CancellationToken stop)
+    private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
     {
         var preparation = job.Model.Preparation;
-        var training = ClippedGradients.Find(patients.Trainer)!.Patients;
+        var training = ((IPatientGradients)patients.Trainer).Patients;
         var canTest = job.MayTestWithNoise && patients.Trainer is not IPatientGradients { CanPredict: false };
         var heldOut = canTest ? patients.Test.Usable(preparation, onlyLearnable: true).FirstRows : [];
         var outcomes = job.Model.Outcome == OutcomeKind.Binary

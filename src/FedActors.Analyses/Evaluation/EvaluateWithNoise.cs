@@ -86,7 +86,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
             + "was spent on a test. Hold out more patients, or raise privacy.evaluation-share.";
     }
 
-    private async ValueTask<IClipsPatients> SplitAsync(
+    private async ValueTask<IPatientVectors> SplitAsync(
         JobPatients patients, State state, NoisyTest test, CancellationToken stop)
     {
         var predict = FinalPredictions.CreatePredictor(Fills.Complete(job, state), state.Weights, usesHeldOut: true);

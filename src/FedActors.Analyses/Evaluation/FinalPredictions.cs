@@ -46,13 +46,14 @@ internal static class FinalPredictions
     {
         try
         {
-            if ((await trainer.PrepareAsync(job, stop)).Fault is not null)
-                return null;
+            if ((await trainer.PrepareAsync(job, stop)).Fault is { } fault)
+                throw new FaultException(fault);
             var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
             // With noise, one patient's answer must not decide about the others.
             return job.HasNoise || Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
         }
-        catch (FaultException)
+        // With noise, leaving out all patients would move the sum by more than its bound.
+        catch (FaultException) when (!job.HasNoise)
         {
             return null;
         }

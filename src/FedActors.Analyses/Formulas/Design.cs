@@ -100,29 +100,40 @@ internal sealed class Design
     {
         var width = Columns.Length;
         var matrix = new double[checked(records.Rows.Length * width)];
-        Array.Fill(matrix, 1);
-        var factors = Columns.Index().SelectMany(column => column.Item.Factors.Select(one => (column.Index, one)));
-        foreach (var uses in factors.GroupBy(use => use.one.Variable))
-        {
-            var variable = uses.Key;
-            var places = uses.ToList();
-            var values = variable.Value.Evaluate(records);
-            if (variable == assigned?.Variable)
-                Array.Fill(values, assigned.Value);
-            foreach (var (row, value) in values.Index())
-            {
-                var basis = variable.Spline?.Evaluate(value);
-                foreach (var (column, factor) in places)
-                {
-                    var number = basis?[factor.Index] ?? value;
-                    if (variable.HasLevels)
-                        number = value == factor.Index ? 1 : 0;
-                    ref var cell = ref matrix[row * width + column];
-                    cell = Math.Clamp(cell * number, -Largest, Largest);
-                }
-            }
-        }
+        var write = Bind(records.Table, assigned);
+        var ordered = records.InTableOrder;
+        for (var i = 0; i < ordered.Rows.Length; i++)
+            write(ordered.Rows[i], matrix.AsSpan(ordered.Places[i] * width, width));
         return matrix;
+    }
+
+    /// <summary>Gives a function that writes all columns of one row of the table.</summary>
+    /// <inheritdoc cref="Evaluate" path="/param[@name='assigned']"/>
+    public Action<int, Span<double>> Bind(Table table, Assignment? assigned = null)
+    {
+        var uses = Columns.SelectMany((column, place) => column.Factors.Select(factor => new Use(place, factor)))
+            .GroupBy(use => use.Factor.Variable, (_, same) => same.ToArray()).ToArray();
+        var variables = Array.ConvertAll(uses, same => same[0].Factor.Variable);
+        var readers = Array.ConvertAll(
+            variables, variable => variable == assigned?.Variable ? _ => assigned.Value : variable.Value.Bind(table));
+        return (row, cells) =>
+        {
+            cells.Fill(1);
+            for (var k = 0; k < variables.Length; k++)
+                Multiply(variables[k], readers[k](row), uses[k], cells);
+        };
+    }
+
+    private static void Multiply(Variable variable, double value, Use[] uses, Span<double> cells)
+    {
+        var basis = variable.Spline?.Evaluate(value);
+        foreach (var (column, factor) in uses)
+        {
+            var number = basis?[factor.Index] ?? value;
+            if (variable.HasLevels)
+                number = value == factor.Index ? 1 : 0;
+            cells[column] = Math.Clamp(cells[column] * number, -Largest, Largest);
+        }
     }
 
     private List<DesignFactor> ListFactors(Variable variable, bool hasReference)
@@ -132,4 +143,6 @@ internal sealed class Design
             : Enumerable.Range(0, variable.Spline?.Columns ?? 1);
         return [.. indices.Select(index => new DesignFactor(variable, index))];
     }
+
+    private sealed record Use(int Column, DesignFactor Factor);
 }

@@ -28,6 +28,7 @@ internal sealed class Selection
     private const int MostWatchedLevels = 50;
 
     private readonly List<Expression> _needed = [];
+    private readonly HashSet<string> _categories = [];
     private readonly List<RowRule> _rowRules = [];
     private readonly List<ValueRule> _valueRules = [];
     private readonly List<Grouping> _groupings = [];
@@ -72,11 +73,15 @@ internal sealed class Selection
     /// <param name="key">The key of the job that reads these values.</param>
     public void Need(string key, params IEnumerable<Expression> values)
     {
-        foreach (var value in values.Where(value => !_needed.Exists(known => known.Name == value.Name)))
+        foreach (var value in values)
         {
-            _needed.Add(value);
-            Keep(value.Reason ?? $"no value in '{value.Name}'", TestPresence(value));
-            if (value.Kind == ValueKind.Category)
+            if (!_needed.Exists(known => known.Name == value.Name))
+            {
+                _needed.Add(value);
+                Keep(value.Reason ?? $"no value in '{value.Name}'", TestPresence(value));
+            }
+            // One text can be a number in one place of a job, and a category in another.
+            if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
                 Refuse(value.Test(level => level == Expression.NoLevel), key,
                     $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
                     "Use it as a number, or correct the step in the dictionary.");

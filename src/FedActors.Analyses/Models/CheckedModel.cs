@@ -63,13 +63,6 @@ public abstract class CheckedModel(int features, ModelLayout layout) : IModel
             throw new ArgumentException("A batch without patients has no loss.", nameof(batch));
     }
 
-    private protected void CheckClippedSum(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> sum)
-    {
-        CheckTable(parameters, batch.Patients);
-        CheckLength(sum.Length, Layout.Length, nameof(sum));
-        batch.CheckUnits();
-    }
-
     private void CheckTable(ReadOnlySpan<double> parameters, PatientTable patients)
     {
         CheckLength(parameters.Length, Layout.Length, nameof(parameters));

@@ -4,11 +4,10 @@
 //  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4: gradient X^T r / n with residuals r =
 //            dloss/dz. These kernels serve local steps. An exact fit uses Glm.cs.
 //  Speed:    with the library's dot product and a scalar link, a whole secure round takes 1.3 to 1.5 times as long
-//            (160,000 patients, 30 inputs, 5 steps). With scalar clipping, a private round takes 1.2 times as long.
+//            (160,000 patients, 30 inputs, 5 steps).
 //  Repeats:  sums run over eight lanes in a fixed order with fused multiply-adds, so that a result has the same bits
 //            with AVX2 as with AVX-512, and does not depend on threads.
 
-using System.Buffers;
 using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -16,7 +15,6 @@ using System.Runtime.Intrinsics;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Models;
 
@@ -80,72 +78,6 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
                 TLink.Answer(Load(scores, j)).CopyTo(scores[j..]);
             scores[..count].CopyTo(answers[start..]);
         }
-    }
-
-    /// <inheritdoc />
-    /// <remarks>Row i's gradient is r (x, 1), where r is its residual. Its length is |r| sqrt(|x|² + 1), so no gradient
-    /// has to be stored.</remarks>
-    [SkipLocalsInit]
-    public void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
-    {
-        CheckClippedSum(parameters, batch, sum);
-        sum.Clear();
-        var squares = batch.Patients.SquaredNorms;
-        Span<double> residuals = stackalloc double[Chunk];
-        Span<double> lengths = stackalloc double[Chunk];
-        for (int start = 0, count; start < batch.Count; start += count)
-        {
-            if (batch.UnitLength(start) is var several and > 1)
-            {
-                AddUnit(parameters, batch.Slice(start, several), clip, sum);
-                count = several;
-                continue;
-            }
-            count = batch.WholeUnits(start, Chunk, longest: 1);
-            Residuals(parameters, batch, start, residuals[..count]);
-            for (var j = 0; j < count; j++)
-                lengths[j] = squares[batch.RowAt(start + j)];
-            var padded = (count + Lanes - 1) & -Lanes;
-            residuals[count..padded].Clear();
-            lengths[count..padded].Clear();
-            var clipped = Vector512<double>.Zero;
-            for (var j = 0; j < padded; j += Lanes)
-            {
-                var residual = Load(residuals, j);
-                var norm = Vector512.Abs(residual) * Vector512.Sqrt(Load(lengths, j) + Vector512<double>.One);
-                residual = ClippedUnit.Scaled(residual, NormClipping.Factor(norm, clip, Layout.Length));
-                residual.CopyTo(residuals[j..]);
-                clipped += residual;
-            }
-            sum[Features] += EightLanes.Total(clipped);
-            AddGradient(batch, start, residuals[..count], sum);
-        }
-    }
-
-    private void AddUnit(ReadOnlySpan<double> parameters, PatientBatch unit, double clip, Span<double> sum)
-    {
-        var rented = ArrayPool<double>.Shared.Rent(unit.Count);
-        var residuals = rented.AsSpan(0, unit.Count);
-        for (var at = 0; at < unit.Count; at += Chunk)
-            Residuals(parameters, unit, at, residuals.Slice(at, Math.Min(Chunk, unit.Count - at)));
-        ClippedUnit.Add(unit, residuals, clip, sum);
-        ArrayPool<double>.Shared.Return(rented, clearArray: true);
-    }
-
-    [SkipLocalsInit]
-    private void Residuals(ReadOnlySpan<double> parameters, PatientBatch batch, int start, Span<double> residuals)
-    {
-        Span<double> scores = stackalloc double[Chunk];
-        Span<double> labels = stackalloc double[Chunk];
-        var padded = (residuals.Length + Lanes - 1) & -Lanes;
-        scores[residuals.Length..padded].Fill(TLink.NoRow);
-        labels[residuals.Length..padded].Clear();
-        Label(batch, start, labels[..residuals.Length]);
-        Score(parameters, batch, start, scores[..residuals.Length]);
-        // The same residual as in LossAndResidual, but without the loss, which must stay private here.
-        for (var j = 0; j < padded; j += Lanes)
-            (TLink.Answer(Load(scores, j)) - Load(labels, j)).CopyTo(scores[j..]);
-        scores[..residuals.Length].CopyTo(residuals);
     }
 
     private protected override double Pass(

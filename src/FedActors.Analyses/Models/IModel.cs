@@ -50,19 +50,4 @@ public interface IModel
 /// A model whose loss is a sum over patients. So the contribution of one patient to a gradient can be clipped, which
 /// differential privacy needs.
 /// </summary>
-public interface IPerPatientModel : IModel
-{
-    /// <summary>
-    /// The sum, not the mean, of the patients' gradients of the loss, each shortened to a length of at most
-    /// <paramref name="clip"/>, biases included. The rows of one patient in the batch give one gradient, shortened
-    /// once. A patient whose gradient is not finite adds nothing. Only the sum depends on the patients.
-    /// </summary>
-    /// <param name="parameters">As long as <see cref="IModel.Layout"/>.</param>
-    /// <param name="batch">Rows in ascending order, as <see cref="PatientBatch.All"/> and
-    /// <see cref="PatientBatch.OfUnits"/> give them; if there are none, the sum is 0.</param>
-    /// <param name="clip">Above 0, finite, in the gradient's units.</param>
-    /// <param name="sum">As long as <see cref="IModel.Layout"/>; overwritten.</param>
-    /// <exception cref="ArgumentException">A length or the table's features do not fit the model, rows are not in
-    /// ascending order, or the clip is not such a number.</exception>
-    void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum);
-}
+public interface IPerPatientModel : IModel;

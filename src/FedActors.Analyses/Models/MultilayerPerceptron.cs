@@ -7,7 +7,6 @@
 //  Speed:    without RunSgd, a whole secure round of a perceptron 784-256-1 takes 1.7 times as long with 100 local
 //            steps, and 1.15 times as long with 13.
 //  Error:    gradients to about sqrt(rows) 2^-24 of their largest summand.
-//  Clips:    MultilayerPerceptron.Clipping.cs.
 //  Repeats:  the same bits with every form of the kernels, on every number of threads.
 
 using System.Collections.Immutable;
@@ -21,7 +20,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Models;
 
 /// <summary>A network of dense layers.</summary>
-public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPatientModel
+public sealed unsafe class MultilayerPerceptron : CheckedModel, IPerPatientModel
 {
     private const int Chunk = 256;
 
@@ -195,7 +194,7 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
         {
             if (l > 0)
                 DeltaBelow(memory, l, rows);
-            AddGradient(memory, l, rows, into, keepWeights, 1);
+            AddGradient(memory, l, rows, into, keepWeights);
         }
     }
 
@@ -282,16 +281,15 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
         ActivationKernels.Derive(memory.Deltas(l - 1), memory.Answers(l - 1), rows * below.Stride, _activation);
     }
 
-    private void AddGradient(
-        Memory memory, int l, int rows, float* into, float keepWeights, float keepBiases, float start = 0)
+    private void AddGradient(Memory memory, int l, int rows, float* into, float keepWeights)
     {
         var layer = _layers[l];
         var deltas = new MatrixView(memory.Deltas(l), layer.Stride, 1);
         MatrixProduct.Run(
             layer.In, layer.Out, rows, memory.Input(l).Transposed, deltas, into + layer.Place, layer.Stride,
-            keepWeights, memory.Scratch, _form, start);
+            keepWeights, memory.Scratch, _form);
         var biases = into + layer.Place + layer.In * layer.Stride;
-        ActivationKernels.AddRows(memory.Deltas(l), rows, layer.Stride, biases, keepBiases, start);
+        ActivationKernels.AddRows(memory.Deltas(l), rows, layer.Stride, biases);
     }
 
     private void Read(ReadOnlySpan<double> parameters, float* places) => Move(places, default, parameters);
@@ -316,20 +314,6 @@ public sealed unsafe partial class MultilayerPerceptron : CheckedModel, IPerPati
                 {
                     TensorPrimitives.ConvertTruncating<float, double>(place[..layer.Out], to.Slice(at, layer.Out));
                 }
-            }
-        }
-    }
-
-    private void AddTo(Span<double> sum, float* places)
-    {
-        foreach (var layer in _layers)
-        {
-            var isWhole = layer.Out == layer.Stride;
-            var (rows, length) = isWhole ? (1, (layer.In + 1) * layer.Out) : (layer.In + 1, layer.Out);
-            for (var row = 0; row < rows; row++)
-            {
-                ref var into = ref sum[layer.Offset + row * layer.Out];
-                ActivationKernels.AddTo(ref into, places + layer.Place + (nint)row * layer.Stride, length);
             }
         }
     }

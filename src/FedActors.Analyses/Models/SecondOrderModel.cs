@@ -36,9 +36,9 @@ public abstract class SecondOrderModel(int features, ModelLayout layout) : Check
         for (var unit = 0; unit < patients.Units; unit++)
         {
             var score = new double[Layout.Length];
-            var rows = new int[patients.RowsOf(unit).Count];
-            Pass(parameters, PatientBatch.OfUnits(patients, [unit], rows), score);
-            TensorPrimitives.Multiply(score, rows.Length, score);
+            var rows = PatientBatch.OfPatient(patients, unit);
+            Pass(parameters, rows, score);
+            TensorPrimitives.Multiply(score, rows.Count, score);
             yield return score;
         }
     }

@@ -1,10 +1,8 @@
-using System.Buffers;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 
 //  Softmax regression
 //      P(class k | x) = exp(z_k) / sum_j exp(z_j), z_k = w_k·x + b_k.
@@ -52,41 +50,6 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
             Score(parameters, patients.Row(row), own);
             StableMath.Softmax(own);
         }
-    }
-
-    /// <inheritdoc />
-    /// <remarks>A row's gradient is r (x, 1)^T, r its residuals, so its length is |r| sqrt(|x|² + 1).</remarks>
-    public void ClippedGradientSum(ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
-    {
-        CheckClippedSum(parameters, batch, sum);
-        sum.Clear();
-        Span<double> residuals = stackalloc double[_classes];
-        for (int at = 0, count; at < batch.Count; at += count)
-        {
-            count = batch.UnitLength(at);
-            if (count > 1)
-            {
-                AddUnit(parameters, batch.Slice(at, count), clip, sum);
-                continue;
-            }
-            var row = batch.RowAt(at);
-            LossAndResidual(parameters, batch.Patients, row, residuals);
-            var norm = Math.Sqrt(EightLanes.Dot(residuals, residuals) * (batch.Patients.SquaredNorms[row] + 1));
-            var factor = NormClipping.Factor(norm, clip, Layout.Length);
-            for (var k = 0; k < _classes; k++)
-                residuals[k] = ClippedUnit.Scaled(residuals[k], factor);
-            AddGradient(batch.Patients.Row(row), residuals, sum);
-        }
-    }
-
-    private void AddUnit(ReadOnlySpan<double> parameters, PatientBatch unit, double clip, Span<double> sum)
-    {
-        var rented = ArrayPool<double>.Shared.Rent(unit.Count * _classes);
-        var residuals = rented.AsSpan(0, unit.Count * _classes);
-        for (var i = 0; i < unit.Count; i++)
-            LossAndResidual(parameters, unit.Patients, unit.RowAt(i), residuals.Slice(i * _classes, _classes));
-        ClippedUnit.Add(unit, residuals, clip, sum);
-        ArrayPool<double>.Shared.Return(rented, clearArray: true);
     }
 
     private protected override double Pass(

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.NoisyFits;
@@ -23,9 +22,9 @@ internal sealed class BoundedGlm(Family family, ValueRange outcomes) : IBoundedF
     public double TraceRoom => 1.5;
 
     // A row divides its 1 between the two ends of the range.
-    public void Count(PatientTable rows, int row, double weight, Span<double> cells)
+    public void Count(ModelRow row, double weight, Span<double> cells)
     {
-        var place = (rows.Labels[row] - outcomes.Low) / outcomes.Width;
+        var place = (row.Outcome - outcomes.Low) / outcomes.Width;
         cells[0] += weight * (1 - place);
         cells[1] += weight * place;
     }
@@ -46,13 +45,12 @@ internal sealed class BoundedGlm(Family family, ValueRange outcomes) : IBoundedF
         };
     }
 
-    public RowLimits Evaluate(
-        PatientTable rows, int row, double score, ReadOnlySpan<double> intercepts, RowPart[] parts)
+    public RowLimits Evaluate(ModelRow row, double score, ReadOnlySpan<double> intercepts, RowPart[] parts)
     {
         var whole = intercepts[0] + score;
         var mean = IsLinear ? whole : family.Predict(Math.Clamp(whole, -LargestScore, LargestScore));
         var part = parts[0];
-        part.Residual = rows.Labels[row] - mean;
+        part.Residual = row.Outcome - mean;
         part.Variance = family switch
         {
             Family.Gaussian => 1,

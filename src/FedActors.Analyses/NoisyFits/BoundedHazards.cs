@@ -7,7 +7,6 @@
 using System.Numerics.Tensors;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.NoisyFits;
@@ -31,8 +30,8 @@ internal sealed class BoundedHazards(TimeGrid grid) : IBoundedFamily
     public double TraceRoom => 3;
 
     // The events of each interval, and then all other patients.
-    public void Count(PatientTable rows, int row, double weight, Span<double> cells) =>
-        cells[FindEvent(rows, row)] += weight;
+    public void Count(ModelRow row, double weight, Span<double> cells) =>
+        cells[FindEvent(row)] += weight;
 
     // The rates ignore censoring. They are only a start.
     public Census Read(double[] cells, double noise)
@@ -49,11 +48,10 @@ internal sealed class BoundedHazards(TimeGrid grid) : IBoundedFamily
         return new Census(patients, cells[..^1].Sum(), rates, shares, Residual: 1);
     }
 
-    public RowLimits Evaluate(
-        PatientTable rows, int row, double score, ReadOnlySpan<double> intercepts, RowPart[] parts)
+    public RowLimits Evaluate(ModelRow row, double score, ReadOnlySpan<double> intercepts, RowPart[] parts)
     {
-        var time = rows.Outcomes.Times[row];
-        var ofEvent = FindEvent(rows, row);
+        var time = row.Time;
+        var ofEvent = FindEvent(row);
         Span<double> survived = stackalloc double[parts[0].Direction.Length];
         survived.Clear();
         double longest = 0, trace = 0;
@@ -77,6 +75,6 @@ internal sealed class BoundedHazards(TimeGrid grid) : IBoundedFamily
     private static double MeasureLongest(ReadOnlySpan<double> survived, double[] direction, double square) =>
         EightLanes.Dot(survived, survived) + Math.Max(0, 2 * EightLanes.Dot(survived, direction) + square);
 
-    private int FindEvent(PatientTable rows, int row) =>
-        rows.Labels[row] == 1 ? grid.Find(rows.Outcomes.Times[row]) : Intercepts;
+    private int FindEvent(ModelRow row) =>
+        row.Outcome == 1 ? grid.Find(row.Time) : Intercepts;
 }

@@ -7,8 +7,6 @@
 
 using System.Numerics.Tensors;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 
@@ -46,7 +44,7 @@ internal sealed class DerivativeSum(NoisyModel model, ColumnScale[] scales, Fram
 
     private bool HasMeat => shares.Meat > 0;
 
-    public RowWriter Bind(PatientTable rows)
+    public ModelRowWriter Bind()
     {
         var axes = frame.FindAxes().Rows;
         var intercepts = model.Family.Intercepts;
@@ -54,8 +52,8 @@ internal sealed class DerivativeSum(NoisyModel model, ColumnScale[] scales, Fram
         var shared = new double[_size];
         return (row, vector) =>
         {
-            var score = rows.Offsets?[row] ?? 0;
-            var values = rows.Row(row);
+            var score = row.Offset;
+            var values = row.Columns;
             Array.Clear(shared);
             for (var k = 0; k < values.Length; k++)
             {
@@ -66,7 +64,7 @@ internal sealed class DerivativeSum(NoisyModel model, ColumnScale[] scales, Fram
             for (var k = 0; k < intercepts; k++)
                 TensorPrimitives.Add<double>(axes[k], shared, parts[k].Direction);
 
-            var longest = model.Family.Evaluate(rows, row, score, frame.Point.AsSpan(0, intercepts), parts);
+            var longest = model.Family.Evaluate(row, score, frame.Point.AsSpan(0, intercepts), parts);
             var excess = Math.Max(longest.Score / frame.Limits.Score, longest.Trace / frame.Limits.Trace);
             foreach (var part in parts)
                 Add(part, weight: 1 / Math.Max(1, excess), vector);

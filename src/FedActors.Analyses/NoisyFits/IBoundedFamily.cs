@@ -1,5 +1,3 @@
-using FedActors.Analyses.Tables;
-
 namespace FedActors.Analyses.NoisyFits;
 
 /// <summary>A model whose rows have public bounds. A row has one part for each intercept.</summary>
@@ -20,7 +18,7 @@ internal interface IBoundedFamily
     double TraceRoom { get; }
 
     /// <summary>Adds a row to the first count. The numbers that it adds have a length of at most 1.</summary>
-    void Count(PatientTable rows, int row, double weight, Span<double> cells);
+    void Count(ModelRow row, double weight, Span<double> cells);
 
     /// <param name="noise">The standard deviation of each count.</param>
     Census Read(double[] cells, double noise);
@@ -29,7 +27,7 @@ internal interface IBoundedFamily
     /// <param name="score">The linear predictor without an intercept.</param>
     /// <param name="parts">With their directions.</param>
     /// <returns>The most that any outcome could give. It must not depend on the row's own outcome.</returns>
-    RowLimits Evaluate(PatientTable rows, int row, double score, ReadOnlySpan<double> intercepts, RowPart[] parts);
+    RowLimits Evaluate(ModelRow row, double score, ReadOnlySpan<double> intercepts, RowPart[] parts);
 }
 
 /// <summary>What a row adds for one intercept: residual times direction to the score, and variance times the

@@ -1,6 +1,4 @@
 using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 
@@ -39,7 +37,7 @@ internal sealed class LocateColumns(NoisyModel model) : IAnalysis
         var isFirst = state.Sums == 0;
         var windows = ChooseWindows(state);
         var length = Bins * Numbers.Length + (isFirst ? model.Family.Cells : 0);
-        return model.Ask("locate", length, CountSpent(isFirst), rows => Bind(rows, windows, isFirst));
+        return model.Ask("locate", length, CountSpent(isFirst), () => Bind(windows, isFirst));
     }
 
     public State Fold(State state, OpenSum sum)
@@ -89,19 +87,19 @@ internal sealed class LocateColumns(NoisyModel model) : IAnalysis
             Math.Max(range.Low, centre - Reach * scale), Math.Min(range.High, centre + Reach * scale));
     });
 
-    private RowWriter Bind(PatientTable rows, ValueRange[] windows, bool isFirst)
+    private ModelRowWriter Bind(ValueRange[] windows, bool isFirst)
     {
         var weight = Math.Sqrt((double)HistogramParts / CountSpent(isFirst) / Numbers.Length);
         return (row, vector) =>
         {
             for (var k = 0; k < windows.Length; k++)
             {
-                var value = Numbers[k] < rows.Features ? rows.Row(row)[Numbers[k]] : rows.Offsets![row];
+                var value = Numbers[k] < row.Columns.Length ? row.Columns[Numbers[k]] : row.Offset;
                 var place = Bins * (value - windows[k].Low) / windows[k].Width;
                 vector[k * Bins + Math.Clamp((int)place, 0, Bins - 1)] += weight;
             }
             if (isFirst)
-                model.Family.Count(rows, row, CountWeight, vector[^model.Family.Cells..]);
+                model.Family.Count(row, CountWeight, vector[^model.Family.Cells..]);
         };
     }
 }

@@ -1,6 +1,5 @@
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.NoisySums;
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
@@ -11,9 +10,9 @@ namespace FedActors.Analyses.NoisyFits;
 /// <summary>A regression with noise: ten sums locate its columns, approach its estimate, and measure it. Its parameters
 /// are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
 /// <param name="Columns">The range of each column; null for an indicator.</param>
-/// <param name="Tabulate">Runs at a hospital. The table's features are the columns.</param>
+/// <param name="BindRows">Runs at a hospital, and gives a function that reads one row of its table.</param>
 internal sealed record NoisyModel(
-    NoisyCohort Cohort, IBoundedFamily Family, ValueRange?[] Columns, Func<Records, PatientTable> Tabulate)
+    NoisyCohort Cohort, IBoundedFamily Family, ValueRange?[] Columns, Func<Table, Func<int, ModelRow>> BindRows)
 {
     /// <summary>More parameters would need millions of patients.</summary>
     public const int MostParameters = 60;
@@ -55,6 +54,11 @@ internal sealed record NoisyModel(
     public Sequence ListSums() => new(new LocateColumns(this), new RoughSteps(this), new FineSteps(this));
 
     /// <summary>A sum over the rows of the model.</summary>
-    public SumStep Ask(string name, int length, int parts, Func<PatientTable, RowWriter> bind) =>
-        Cohort.Ask(name, length, parts, Cohort.Read(records => bind(Tabulate(records))));
+    public SumStep Ask(string name, int length, int parts, Func<ModelRowWriter> bind) =>
+        Cohort.Ask(name, length, parts, Cohort.Read(table =>
+        {
+            var read = BindRows(table);
+            var add = bind();
+            return (row, vector) => add(read(row), vector);
+        }));
 }

@@ -82,10 +82,13 @@ internal sealed class NoisyCohort : IAnalysis
         new(name, Job, new RowQuestion(this, length, read), StepNoise.ForSum(Job, _budget, length, parts));
 
     /// <summary>Reads the rows that the <see cref="Selection"/> keeps.</summary>
-    public RowReader Read(Func<Records, RowWriter> bind) => (patients, _) =>
+    /// <param name="bind">Finds its columns, and reads no value. Its writer gets one row of the table at a time, within
+    /// <see cref="ClippedSum"/>.</param>
+    public RowReader Read(Func<Table, RowWriter> bind) => (patients, _) =>
     {
         var records = Selection.Apply(patients);
-        return new(new RowVectors(records.Patients, bind(records)));
+        var add = bind(records.Table);
+        return new(new RowVectors(records.Patients, (record, vector) => add(records.Rows[record], vector)));
     };
 
     /// <summary>A noisy count for readers; NaN unless it stands out from its noise.</summary>
@@ -178,7 +181,7 @@ internal sealed class NoisyCohort : IAnalysis
         public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
             throw new NotSupportedException("This question has no answer without noise.");
 
-        public async ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
+        public async ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
             Cohort.Average(patients, await Read(patients, stop));
     }
 }

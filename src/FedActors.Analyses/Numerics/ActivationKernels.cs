@@ -8,7 +8,6 @@
 
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Numerics;
 
@@ -19,8 +18,6 @@ namespace FedActors.Analyses.Numerics;
 internal static unsafe class ActivationKernels
 {
     public const int Lanes = 16;
-
-    private const float LeastNormal = 1.17549435e-38f;
 
     private const float Largest = 7.90531110763549805f;
 
@@ -67,45 +64,16 @@ internal static unsafe class ActivationKernels
         }
     }
 
-    /// <summary>
-    /// row = row * factor, with the last bit of each number set, and 0 for numbers that are no longer normal. So no
-    /// product with such a number lies half-way between two units of an exact sum (Privacy/ExactSums.md).
-    /// </summary>
-    public static void ScaleToOdd(float* row, int stride, float factor)
+    /// <summary>Adds the rows to the sums, from the first row to the last.</summary>
+    public static void AddRows(float* rows, int count, int stride, float* sums)
     {
         for (var j = 0; j < stride; j += Lanes)
         {
-            var scaled = Vector512.Load(row + j) * factor;
-            var isNormal = Vector512.GreaterThanOrEqual(Vector512.Abs(scaled), Vector512.Create(LeastNormal));
-            ((scaled.AsInt32() | Vector512<int>.One).AsSingle() & isNormal).Store(row + j);
-        }
-    }
-
-    /// <summary>sums = beta sums + the sum of the rows, from the first to the last.</summary>
-    /// <param name="start">The start value of a sum. It is subtracted at the end.</param>
-    public static void AddRows(float* rows, int count, int stride, float* sums, float beta, float start = 0)
-    {
-        for (var j = 0; j < stride; j += Lanes)
-        {
-            var sum = beta == 0 ? Vector512.Create(start) : Vector512.Load(sums + j) * beta + Vector512.Create(start);
+            var sum = Vector512.Load(sums + j);
             for (var i = 0; i < count; i++)
                 sum += Vector512.Load(rows + (nint)i * stride + j);
-            (sum - Vector512.Create(start)).Store(sums + j);
+            sum.Store(sums + j);
         }
-    }
-
-    /// <summary>sums += factor values, in double precision.</summary>
-    public static void AddTo(ref double sums, float* values, int count, double factor = 1)
-    {
-        var j = 0;
-        for (; j <= count - EightLanes.Count; j += EightLanes.Count)
-        {
-            var wide = EightLanes.Widen(Vector256.Load(values + j));
-            Vector512.FusedMultiplyAdd(wide, Vector512.Create(factor), Vector512.LoadUnsafe(ref sums, (nuint)j))
-                .StoreUnsafe(ref sums, (nuint)j);
-        }
-        for (; j < count; j++)
-            Unsafe.Add(ref sums, j) = Math.FusedMultiplyAdd(values[j], factor, Unsafe.Add(ref sums, j));
     }
 
     /// <summary>weights = keep weights - rate gradient.</summary>
@@ -114,25 +82,6 @@ internal static unsafe class ActivationKernels
         for (var j = 0; j < count; j += Lanes)
             Vector512.FusedMultiplyAdd(Vector512.Load(gradient + j), Vector512.Create(-rate),
                 Vector512.Load(weights + j) * keep).Store(weights + j);
-    }
-
-    /// <summary>Squared length of a row, summed in double precision over eight lanes.</summary>
-    public static double SquaredNorm(float* row, int count) => Dot(row, row, count);
-
-    /// <summary>Sum of the products of two rows, in double precision over eight lanes.</summary>
-    public static double Dot(float* left, float* right, int count)
-    {
-        var sum = Vector512<double>.Zero;
-        var j = 0;
-        for (; j <= count - EightLanes.Count; j += EightLanes.Count)
-        {
-            var x = EightLanes.Widen(Vector256.Load(left + j));
-            sum = Vector512.FusedMultiplyAdd(x, EightLanes.Widen(Vector256.Load(right + j)), sum);
-        }
-        var total = EightLanes.Total(sum);
-        for (; j < count; j++)
-            total = Math.FusedMultiplyAdd((double)left[j], right[j], total);
-        return total;
     }
 
     /// <summary>tanh of each lane; NaN of NaN.</summary>

@@ -54,10 +54,8 @@ internal static unsafe class MatrixProduct
     /// <param name="cRow">The distance between two rows of C.</param>
     /// <param name="beta">If 0, C is not read.</param>
     /// <param name="scratch"><see cref="ScratchLength"/> floats, at a multiple of 64 bytes.</param>
-    /// <param name="start">The start value of every sum. It is subtracted at the end: see Privacy/ExactSums.md.</param>
     public static void Run(
-        int m, int n, int k, MatrixView a, MatrixView b, float* c, int cRow, float beta, float* scratch, SimdForm form,
-        float start = 0)
+        int m, int n, int k, MatrixView a, MatrixView b, float* c, int cRow, float beta, float* scratch, SimdForm form)
     {
         var tile = scratch;
         var panel = tile + TileRows * TileColumns;
@@ -84,7 +82,7 @@ internal static unsafe class MatrixProduct
                 // A whole tile is written directly to C. A tile at an edge is computed in scratch memory and copied.
                 var isWhole = rows == height && columns == width;
                 var into = c + (nint)i * cRow + j;
-                var target = isWhole ? new Target(into, cRow, beta, start) : new Target(tile, TileColumns, 0, start);
+                var target = isWhole ? new Target(into, cRow, beta) : new Target(tile, TileColumns, 0);
                 if (beta != 0)
                     FetchRows(into + height * (nint)cRow, cRow, height);
                 if (form == SimdForm.Vector512)
@@ -147,7 +145,7 @@ internal static unsafe class MatrixProduct
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Tile512(int k, float* a, nint row, nint column, float* panel, Target target)
     {
-        var first = Vector512.Create(target.Start);
+        var first = Vector512<float>.Zero;
         var c00 = first;
         var c01 = first;
         var c10 = first;
@@ -209,7 +207,7 @@ internal static unsafe class MatrixProduct
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Tile256(int k, float* a, nint row, nint column, float* panel, Target target)
     {
-        var first = Vector256.Create(target.Start);
+        var first = Vector256<float>.Zero;
         var c00 = first;
         var c01 = first;
         var c10 = first;
@@ -259,17 +257,13 @@ internal static unsafe class MatrixProduct
         }
     }
 
-    /// <summary>Writes a tile: C = sums - start + beta C, rounded after each of the two additions.</summary>
-    private readonly struct Target(float* c, nint row, float beta, float start)
+    /// <summary>Writes a tile: C = sums + beta C.</summary>
+    private readonly struct Target(float* c, nint row, float beta)
     {
-        public float Start => start;
-
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void Put(int i, Vector512<float> left, Vector512<float> right)
         {
             var into = c + i * row;
-            left = left - Vector512.Create(start);
-            right = right - Vector512.Create(start);
             if (beta != 0)
             {
                 left = Vector512.FusedMultiplyAdd(Vector512.Load(into), Vector512.Create(beta), left);
@@ -283,8 +277,6 @@ internal static unsafe class MatrixProduct
         public void Put(int i, Vector256<float> left, Vector256<float> right)
         {
             var into = c + i * row;
-            left = left - Vector256.Create(start);
-            right = right - Vector256.Create(start);
             if (beta != 0)
             {
                 left = Vector256.FusedMultiplyAdd(Vector256.Load(into), Vector256.Create(beta), left);

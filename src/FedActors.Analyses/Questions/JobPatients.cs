@@ -29,12 +29,17 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
 
+    /// <summary>Reads the real patients, if this view has none. Else null.</summary>
+    public Func<JobPatients>? ReadLater { get; init; }
+
+    public IJobData ReadPatients() => ReadLater?.Invoke() ?? this;
+
     public Readiness Check(IQuestion question) => ((ITableQuestion)question).Check(this);
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
         ((ITableQuestion)question).AnswerAsync(this, answer, stop);
 
-    public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
         ((ITableQuestion)question).SplitByPatientAsync(this, stop);
 
     public ValueTask CloseAsync() => new(Close());
@@ -55,6 +60,6 @@ public interface ITableQuestion : IQuestion
     ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop);
 
     /// <inheritdoc cref="IJobData.SplitByPatientAsync"/>
-    ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
+    ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
         throw new NotSupportedException("This question has no answer with noise.");
 }

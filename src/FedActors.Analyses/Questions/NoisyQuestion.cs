@@ -5,7 +5,7 @@ using FedActors.Core.Steps;
 namespace FedActors.Analyses.Questions;
 
 /// <summary>Gives the vector of each patient of a hospital, before the clip.</summary>
-internal delegate ValueTask<IClipsPatients> PatientSplit(JobPatients patients, CancellationToken stop);
+internal delegate ValueTask<IPatientVectors> PatientSplit(JobPatients patients, CancellationToken stop);
 
 /// <summary>A question of a training that protects patients. Each patient adds one vector, which the node shortens to
 /// the length 1. The hospital's trainer is ready for the job when the question is answered.</summary>
@@ -19,11 +19,11 @@ internal sealed record NoisyQuestion(TrainingJob Job, State State, int Length, P
         new(name, Job.Job, this, Job.Budget!.PlanNoise(parts, Length)) { Model = Fills.Complete(Job, State) };
 
     public ValueTask<Readiness> PrepareAsync(IJobData data) =>
-        ClippedGradients.PrepareAsync(((ITrainingData)data).Trainer, Fills.Complete(Job, State), State.Weights);
+        PatientGradients.PrepareAsync(((ITrainingData)data).Trainer, Fills.Complete(Job, State), State.Weights);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
         throw new NotSupportedException("This question has no answer without noise.");
 
-    public ValueTask<IClipsPatients> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
+    public ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
         Split(patients, stop);
 }

@@ -126,7 +126,7 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
             Constants.LongestStep * Constants.Clip, Constants.ScoreNoise * (1 - Momentum) / (noise * Math.Sqrt(Steps)));
 
     // Nesterov's method takes the gradient where the momentum leads.
-    private IClipsPatients Split(JobPatients patients, State state)
+    private IPatientVectors Split(JobPatients patients, State state)
     {
         var model = state.Weights.As(job.Model.Layout);
         var ahead = new double[Weights];

@@ -9,7 +9,7 @@ namespace FedActors.Analyses.Recipe;
 internal interface IPreconditioner
 {
     /// <summary>The hospital's half: P g / clip for each patient.</summary>
-    IClipsPatients Split(JobPatients patients, double[] weights, double clip);
+    IPatientVectors Split(JobPatients patients, double[] weights, double clip);
 
     /// <summary>Multiplies a vector by the transpose of P, in place.</summary>
     void MapBack(Span<double> vector);

@@ -50,7 +50,7 @@ internal sealed class MeasureGradients(TrainingJob job) : IAnalysis
         var question = new NoisyQuestion(job, state, shape.Length, (own, _) => new(Split(own)));
         return question.ToStep("prepare", aim.ChooseParts(job, state, shape.Length));
 
-        ClippedGradients Split(JobPatients patients) =>
+        PatientGradients Split(JobPatients patients) =>
             new((IPatientGradients)patients.Trainer, job.ReadWeights(state.Weights), shape.Describe);
     }
 

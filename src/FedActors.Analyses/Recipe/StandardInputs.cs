@@ -26,7 +26,7 @@ internal sealed class StandardInputs(ModelPlan model, Location inputs, double ta
     private int Features => _factors.Length;
 
     // A patient counts with the mean of her rows' gradients.
-    public IClipsPatients Split(JobPatients patients, double[] weights, double clip)
+    public IPatientVectors Split(JobPatients patients, double[] weights, double clip)
     {
         var table = ((TabularTrainer)patients.Trainer).Table;
         var predictions = ModelCatalog.Create(model).Predict(weights, table);

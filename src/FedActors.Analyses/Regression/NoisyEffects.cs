@@ -102,14 +102,14 @@ internal sealed class NoisyEffects
         "for a noise that is smaller than the sampling error",
         Arms * Math.Max(PatientsPerNoise * noise, 2 * noise * noise), Arms * noise * noise);
 
-    private RowWriter Bind(Records records)
+    private RowWriter Bind(Table table)
     {
-        var arms = _arm.Evaluate(records);
-        var outcomes = Model.Outcome.Evaluate(records);
+        var arms = _arm.Bind(table);
+        var outcomes = Model.Outcome.Bind(table);
         return (row, cells) =>
         {
-            cells[2 * (int)arms[row]] += 1 - outcomes[row];
-            cells[2 * (int)arms[row] + 1] += outcomes[row];
+            cells[2 * (int)arms(row)] += 1 - outcomes(row);
+            cells[2 * (int)arms(row) + 1] += outcomes(row);
         };
     }
 

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FedActors.Analyses.Effects;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
@@ -29,7 +28,6 @@ internal sealed class NoisyRegression
     private readonly RegressionPlan _plan;
     private readonly Design _design;
     private readonly NoisyModel _noisy;
-    private readonly ConditionalWeakTable<Records, PatientTable> _tables = [];
 
     // The design without its intercepts.
     private readonly Design _slopes;
@@ -46,7 +44,7 @@ internal sealed class NoisyRegression
         var family = ChooseFamily();
         var need = NoisyModel.PlanNeed(family, _design.Columns.Length, hasEvents: selection.Event is not null);
         var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need);
-        _noisy = new NoisyModel(cohort, family, [.. _slopes.Columns.Select(FindRange)], Tabulate)
+        _noisy = new NoisyModel(cohort, family, [.. _slopes.Columns.Select(FindRange)], BindRows)
         {
             Offset = Formula.Offsets.IsEmpty ? null : AddRanges(Formula.Offsets),
         };
@@ -188,8 +186,22 @@ internal sealed class NoisyRegression
         return new BoundedGlm(Model.Family!, range);
     }
 
-    private PatientTable Tabulate(Records records) =>
-        _tables.GetValue(records, own => Model.Evaluate(_slopes, own, weights: null));
+    private Func<int, ModelRow> BindRows(Table table)
+    {
+        var writeColumns = _slopes.Bind(table);
+        var offsets = Formula.Offsets.Select(offset => offset.Bind(table)).ToArray();
+        var outcome = Model.Outcome.Bind(table);
+        var time = Model.Survival?.Time.Bind(table);
+        var columns = new double[_slopes.Columns.Length];
+        return row =>
+        {
+            writeColumns(row, columns);
+            var offset = 0.0;
+            foreach (var read in offsets)
+                offset += read(row);
+            return new ModelRow(columns, offset, outcome(row), time?.Invoke(row) ?? 0);
+        };
+    }
 
     private JobResult Publish(State state, JobResult result)
     {

@@ -88,12 +88,12 @@ internal sealed class NoisyCurves
         _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * ObservedPerNoise * noise),
         _survival.Groups * _grid.Intervals * noise * noise);
 
-    private RowWriter Bind(Records records)
+    private RowWriter Bind(Table table)
     {
-        var groups = _survival.FindGroups(records);
-        var times = _survival.Outcome.Time.Evaluate(records);
-        var events = _survival.Outcome.Event.Evaluate(records);
-        return (row, cells) => cells[groups[row] * GroupLength + FindCell(times[row], events[row] == 1)] += 1;
+        var groups = _survival.BindGroups(table);
+        var times = _survival.Outcome.Time.Bind(table);
+        var events = _survival.Outcome.Event.Bind(table);
+        return (row, cells) => cells[groups(row) * GroupLength + FindCell(times(row), events(row) == 1)] += 1;
     }
 
     private int FindCell(double time, bool hasEvent)

@@ -90,13 +90,20 @@ internal sealed class SurvivalJob
     }
 
     /// <summary>The group of each record.</summary>
-    public int[] FindGroups(Records records)
+    public int[] FindGroups(Records records) => records.Map(BindGroups(records.Table));
+
+    /// <summary>The group as a function of a row's number.</summary>
+    public Func<int, int> BindGroups(Table table)
     {
-        var groups = new int[records.Rows.Length];
-        foreach (var value in _grouping.Variables.Select(variable => variable.Value))
-            groups = [.. groups.Zip(
-                value.Evaluate(records), (group, level) => group * value.Levels.Length + (int)level)];
-        return groups;
+        var variables = _grouping.Variables;
+        var levels = Array.ConvertAll(variables, variable => variable.Value.Bind(table));
+        return row =>
+        {
+            var group = 0;
+            for (var k = 0; k < levels.Length; k++)
+                group = group * variables[k].Value.Levels.Length + (int)levels[k](row);
+            return group;
+        };
     }
 
     /// <summary>The patients of each group.</summary>

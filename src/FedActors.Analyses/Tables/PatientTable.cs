@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Analyses.Numerics;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Tables;
@@ -14,8 +13,6 @@ public sealed class PatientTable
     private readonly ArraySegment<double> _values;
     private readonly int[]? _unitOfRow;
     private readonly int[]? _unitStarts;
-    private double[]? _squaredNorms;
-    private double[]? _singleSquaredNorms;
     private float[]? _singleValues;
     private double? _largestCurvature;
     private Standardised? _standardised;
@@ -146,9 +143,6 @@ public sealed class PatientTable
     public (int First, int Count) RowsOf(int unit) =>
         _unitStarts is null ? (unit, 1) : (_unitStarts[unit], _unitStarts[unit + 1] - _unitStarts[unit]);
 
-    /// <summary>The squared Euclidean length of every row. Computed once.</summary>
-    public ReadOnlySpan<double> SquaredNorms => _squaredNorms ??= SquaredNormsOf();
-
     /// <summary>The largest eigenvalue of X'X / rows, where X has a last column of ones. A gradient step of a linear
     /// regression diverges if its rate is above 2 divided by this value. Estimated from below, and once.</summary>
     internal double LargestCurvature => _largestCurvature ??= LargestCurvatureOf();
@@ -156,9 +150,6 @@ public sealed class PatientTable
     /// <summary><see cref="Values"/> in single precision. Computed once, for models that use single
     /// precision.</summary>
     internal ReadOnlySpan<float> SingleValues => _singleValues ??= SingleValuesOf();
-
-    /// <summary>Squared Euclidean length of every row of <see cref="SingleValues"/>, in double precision.</summary>
-    internal ReadOnlySpan<double> SingleSquaredNorms => _singleSquaredNorms ??= SingleSquaredNormsOf();
 
     /// <summary>
     /// Joins the rows of all <paramref name="tables"/>, one table after the other. Patients of different tables stay
@@ -246,23 +237,6 @@ public sealed class PatientTable
         var singles = new float[_values.Count];
         TensorPrimitives.ConvertTruncating<double, float>(Values, singles);
         return singles;
-    }
-
-    private double[] SquaredNormsOf()
-    {
-        var squares = new double[Rows];
-        for (var row = 0; row < squares.Length; row++)
-            squares[row] = EightLanes.Dot(Row(row), Row(row));
-        return squares;
-    }
-
-    private unsafe double[] SingleSquaredNormsOf()
-    {
-        var squares = new double[Rows];
-        fixed (float* values = SingleValues)
-            for (var row = 0; row < squares.Length; row++)
-                squares[row] = ActivationKernels.SquaredNorm(values + (nint)row * Features, Features);
-        return squares;
     }
 
     private sealed record Standardised(double[] Centres, double[] Scales, PatientTable Table);

@@ -30,6 +30,15 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     public Table Keep(DataDictionary dictionary) =>
         this with { Columns = Columns.RemoveAll(column => dictionary.Find(column.Name) is null) };
 
+    /// <summary>The names and declared types of the columns, without any row or word.</summary>
+    public Table WithoutRows()
+    {
+        var columns = Columns.Select(column => column.IsText
+            ? new Column(column.Name, codes: [], words: []) { Declared = column.Declared }
+            : new Column(column.Name, numbers: []));
+        return new Table([.. columns], Rows: 0) { Lots = new Lazy<ulong[]>(() => []) };
+    }
+
     /// <summary>The table with a change to some of its columns of text.</summary>
     public Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
     {
@@ -105,8 +114,10 @@ public sealed partial class Column
     /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
     public bool HoldsDates { get; init; }
 
-    /// <summary>Whether this is the column <see cref="PatientRoles.File"/>. It is never an input.</summary>
-    public bool NamesFiles => IsText && Name.Equals(PatientRoles.File, StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether this is the column <see cref="PatientRoles.File"/>. It is never an input. A variable of
+    /// that name is a category, so a job cannot choose files.</summary>
+    public bool NamesFiles =>
+        IsText && Declared != ColumnType.Category && Name.Equals(PatientRoles.File, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether the values name files or folders for a training program.</summary>
     public bool HoldsPaths => NamesFiles || Declared == ColumnType.File;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Numerics;
+using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Inputs;
@@ -16,7 +17,7 @@ namespace FedActors.Analyses.Trainers;
 /// Trains regressions, survival models and perceptrons on a table of patients, in this process.
 /// The same job, round and patients give the same bits.
 /// </summary>
-public sealed class TabularTrainer : ITrainer, IClipsPatients
+public sealed class TabularTrainer : IPatientGradients
 {
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
@@ -85,7 +86,8 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
     }
 
     // Doubts about the prepared table, for the hospital's own log.
-    private IEnumerable<string> Advise(ModelPlan model) => _query is null ? [] : NotesOn(model.Preparation);
+    private IEnumerable<string> Advise(ModelPlan model) =>
+        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Preparation);
 
     private IEnumerable<string> NotesOn(Preparation preparation) =>
         new[]
@@ -200,25 +202,20 @@ public sealed class TabularTrainer : ITrainer, IClipsPatients
         ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
 
     /// <inheritdoc />
-    public ValueTask ClippedSumAsync(
-        ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-        CancellationToken stop)
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
+        SplitGradients((IPerPatientModel)Model, weights, _table, _averagesRows);
+
+    /// <param name="averagesRows">Whether a patient gives the mean of her rows' gradients, and not their sum.</param>
+    internal static PatientVectors SplitGradients(
+        IModel model, ReadOnlyMemory<double> weights, PatientTable table, bool averagesRows)
     {
-        stop.ThrowIfCancellationRequested();
-        var scratch = Idle.TryTake(out var idle) ? idle : new();
-        try
+        return new PatientVectors(table.Units, (patient, gradient) =>
         {
-            var batch = patients.Length == _table.Units
-                ? PatientBatch.All(_table)
-                : PatientBatch.OfUnits(_table, patients.Span, scratch.Rows(_table.Rows));
-            batch = batch with { AveragesRows = _averagesRows };
-            ((IPerPatientModel)Model).ClippedGradientSum(model.Span, batch, clip, sum.Span);
-            return ValueTask.CompletedTask;
-        }
-        finally
-        {
-            Idle.Add(scratch);
-        }
+            var rows = PatientBatch.OfPatient(table, patient);
+            model.LossAndGradient(weights.Span, rows, gradient);
+            if (rows.Count > 1 && !averagesRows)
+                TensorPrimitives.Multiply(gradient, rows.Count, gradient);
+        });
     }
 
     /// <inheritdoc />

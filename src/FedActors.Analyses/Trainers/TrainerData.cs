@@ -21,7 +21,7 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
         throw new FaultException(OnlyTrains);
 
-    public ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
         throw new FaultException(OnlyTrains);
 
     public ValueTask DisposeAsync() => trainer.DisposeAsync();

@@ -2,6 +2,7 @@
 //      train -> clip and add noise -> encode. The ledger is charged before, and the update is masked afterwards.
 //  Failures: a trainer may throw or return nonsense. The hospital then sends zeros with its usual weight, and adds one
 //            to a masked count of failures. An error would tell the hub something about patients.
+//            With noise for patients, a failure costs only its patient. Any other failure throws, and nothing is sent.
 //  Noise:    PrivateTraining.cs. Running statistics, the loss and the tensors beyond the range stay at the hospital.
 
 using System.Numerics.Tensors;
@@ -88,9 +89,9 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
     {
         var sum = new long[Model.Length];
-        await training.ReleaseAsync(ClippedGradients.Find(Trainer)!, Model.Parameters.ToArray(), sum, stop);
+        await training.ReleaseAsync((IPatientGradients)Trainer, Model.Parameters.ToArray(), sum, stop);
         Code.EncodeWhole(sum, input.Noise!.NominalPatients, encoded.Span);
-        return new StepOutcome(training.Cause is not null, training.Cause);
+        return new StepOutcome { PatientFailure = training.FirstFailure };
     }
 
     private async ValueTask<StepOutcome> AddWholeNoiseAsync(
@@ -98,15 +99,15 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
     {
         var patients = input.Noise!.NominalPatients;
         var update = new double[Model.Length];
-        var trainer = ClippedGradients.Find(Trainer)!;
-        await training.TrainAsync(trainer, patients, Model.Parameters.ToArray(), update, stop);
+        var trainer = (IPatientGradients)Trainer;
+        await training.TrainAsync(trainer.SplitGradients, patients, Model.Parameters.ToArray(), update, stop);
 
         // Only the noisy values and the public weight leave the hospital.
         var details = new UpdateDetails(Code.LimitWeight(patients));
         var encoder = new UpdateEncoder(Layout, Code, Model);
         var beyond = encoder.Encode(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), details, encoded.Span);
         var first = Layout.NameTensors(beyond).FirstOrDefault();
-        return new StepOutcome(training.Cause is not null, training.Cause) { TensorBeyond = first };
+        return new StepOutcome { PatientFailure = training.FirstFailure, TensorBeyond = first };
     }
 
     // The update has the layout's type.

@@ -2,7 +2,6 @@ using FedActors.Analyses.Faults;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Faults;
-using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 
@@ -96,11 +95,6 @@ public static class PlanRules
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
                     + "clipped.",
                 "Train a model such as logistic-regression, or set mode = hospital or off.");
-        if (model.Kind == ModelKind.Mlp && model.Layout.Length > ExactSums.MostDimension)
-            yield return RefuseMode(
-                $"The mlp has {model.Layout.Length} weights. Clipped gradients can be added in single precision "
-                    + $"only up to {ExactSums.MostDimension} weights.",
-                "Train a smaller network, or set mode = hospital or off.");
     }
 
     private static IEnumerable<Fault> CheckWholeHospitals(PrivacyPlan privacy)

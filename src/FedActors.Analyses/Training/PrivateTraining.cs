@@ -8,7 +8,6 @@
 //            Kairouz, Liu, Steinke, ICML 2021.
 //  Output:   the noisy sums and what follows from them, no count, loss, norm or batch size. Proof: PrivateTraining.md
 
-using System.Buffers;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Noise;
@@ -27,9 +26,8 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     /// <summary>The grid of the released sums.</summary>
     public NoisyGrid Grid => sums.Grid;
 
-    /// <summary>The exception of a trainer that failed; null if none did. The hospital then releases only
-    /// noise.</summary>
-    public Exception? Cause => sums.Cause;
+    /// <inheritdoc cref="ClippedSum.FirstFailure"/>
+    public Exception? FirstFailure => sums.FirstFailure;
 
     /// <summary>Trains for a round with all of the noise inside the hospital.</summary>
     /// <param name="nominalPatients">The hospital's public number of patients, at least 1.</param>
@@ -37,17 +35,16 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     /// <param name="update">As long as <paramref name="model"/>; overwritten. All zeros if a weight is not finite; this
     /// depends only on the noisy sums.</param>
     public async ValueTask TrainAsync(
-        IClipsPatients trainer, long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update,
-        CancellationToken stop)
+        Func<ReadOnlyMemory<double>, IPatientVectors> splitGradients, long nominalPatients,
+        ReadOnlyMemory<double> model, Memory<double> update, CancellationToken stop)
     {
         var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
         model.CopyTo(update);
         using var noise = Grid.Open(random);
-        using var sum = MemoryPool<double>.Shared.Rent(model.Length);
         for (var step = 0; step < job.Training.LocalSteps; step++)
         {
-            await sums.AddClippedAsync(trainer, noise, update, sum.Memory[..model.Length], stop);
-            Step(sum.Memory.Span[..model.Length], update.Span, model.Span, perPatient, noise);
+            var sum = await sums.DrawAndAddAsync(splitGradients(update), noise, stop);
+            Step(sum, update.Span, model.Span, perPatient, noise);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
         if (!TensorPrimitives.IsFiniteAll<double>(update.Span))
@@ -58,25 +55,21 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     /// <param name="model">The round's parameters.</param>
     /// <param name="released">As long as <paramref name="model"/>; overwritten.</param>
     public ValueTask ReleaseAsync(
-        IClipsPatients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop) =>
-        sums.ReleaseAsync(trainer, model, released, stop);
+        IPatientGradients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop) =>
+        sums.ReleaseAsync(trainer.SplitGradients(model), released, stop);
 
     /// <summary>
     /// A whole hospital's update as one contribution: clipped to half of the job's clip, with this hospital's share of
     /// the noise. One patient can turn an update into its opposite, and this changes the sum by the whole clip.
     /// </summary>
-    /// <param name="update">Clipped in place. An update that is not finite counts as zero.</param>
+    /// <param name="update">An update that is not finite counts as zero.</param>
     /// <param name="released">As long as <paramref name="update"/>; overwritten.</param>
-    public void ReleaseUpdate(Span<double> update, Span<long> released)
-    {
-        NormClipping.Clip(update, job.Privacy.Clip / 2);
-        Grid.Release(update, mostUnits: 1, random, released);
-    }
+    public void ReleaseUpdate(ReadOnlySpan<double> update, Span<long> released) =>
+        Grid.Release(ClippedSum.OfHospital(update, job.Privacy.Clip), mostUnits: 1, random, released);
 
     // Takes one step with the noisy sum. FedProx also pulls the weights back to the start of the round.
     private void Step(
-        ReadOnlySpan<double> sum, Span<double> weights, ReadOnlySpan<double> start, double perPatient,
-        NoiseStream noise)
+        ClippedSum sum, Span<double> weights, ReadOnlySpan<double> start, double perPatient, NoiseStream noise)
     {
         var training = job.Training;
         var pull = training.Algorithm == Algorithm.FedProx ? training.LearningRate * training.ProximalMu : 0;
@@ -84,7 +77,7 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
         {
             var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / job.Patients : 0;
             Grid.Step(
-                sum.Slice(tensor.Offset, tensor.Length), job.SecureAggregation.WeightCap, noise,
+                sum, tensor.Offset, job.SecureAggregation.WeightCap, noise,
                 weights.Slice(tensor.Offset, tensor.Length), 1 - decay - pull, training.LearningRate * perPatient);
         }
         if (pull > 0)

@@ -50,8 +50,8 @@ public sealed record TrainingStep : Step
         var trainer = ((ITrainingData)data).Trainer;
         if (!Job.Privacy.ClipsPatients)
             return trainer.PrepareAsync(Job, default);
-        if (ClippedGradients.Find(trainer) is not null)
-            return ClippedGradients.PrepareAsync(trainer, Job, Weights);
+        if (trainer is IPatientGradients)
+            return PatientGradients.PrepareAsync(trainer, Job, Weights);
 
         var misfit = new Fault(TrainingFaults.PrivacyNotTrained,
             "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",

@@ -107,14 +107,14 @@ public sealed class NoisyGrid
         (int)Math.Clamp(MostSigmaBits - Math.Ceiling(Math.Log2(Math.Max(1, noiseMultiplier))), 0, MostBits);
 
     /// <summary>Rounds a sum to the grid and adds this party's noise.</summary>
-    /// <param name="sum">The sum of contributions with a norm of at most <see cref="Clip"/>. Length
-    /// <see cref="Dimension"/>. Coordinates that are not a number or are beyond <paramref name="mostUnits"/> clips are
-    /// moved into that range. This never increases the difference between two neighbouring data sets.</param>
+    /// <param name="sum">With a bound of at most <see cref="Clip"/>, and the length <see cref="Dimension"/>.
+    /// Coordinates beyond <paramref name="mostUnits"/> clips are moved into that range. This never increases the
+    /// difference between two neighbouring data sets.</param>
     /// <param name="mostUnits">Largest absolute value of a coordinate, in clips. At least 1.</param>
     /// <param name="random">Independent random bits from the operating system.</param>
     /// <param name="released">Length <see cref="Dimension"/>. Overwritten with whole numbers that include the
     /// noise.</param>
-    public void Release(ReadOnlySpan<double> sum, int mostUnits, IRandomSource random, Span<long> released)
+    public void Release(ClippedSum sum, int mostUnits, IRandomSource random, Span<long> released)
     {
         using var noise = Open(random);
         Release(sum, mostUnits, noise, released);
@@ -123,11 +123,12 @@ public sealed class NoisyGrid
     /// <summary>The random numbers for all releases of one charge.</summary>
     public NoiseStream Open(IRandomSource random) => new(DiscreteGaussian.GetShared(_variance), random, Dimension);
 
-    internal void Release(ReadOnlySpan<double> sum, int mostUnits, NoiseStream noise, Span<long> released)
+    internal void Release(ClippedSum clipped, int mostUnits, NoiseStream noise, Span<long> released)
     {
+        var sum = Read(clipped);
         if (sum.Length != Dimension || released.Length != Dimension)
             throw new ArgumentException(
-                $"The grid needs {Dimension} coordinates, not {sum.Length} and {released.Length}.", nameof(sum));
+                $"The grid needs {Dimension} coordinates, not {sum.Length} and {released.Length}.", nameof(clipped));
         var most = (double)mostUnits * (1L << Bits);
         for (var at = 0; at < sum.Length;)
         {
@@ -137,6 +138,13 @@ public sealed class NoisyGrid
                 at++;
             }
         }
+    }
+
+    private ReadOnlySpan<double> Read(ClippedSum sum)
+    {
+        if (sum.Bound > Clip)
+            throw new ArgumentException($"The noise covers a bound of {Clip}, not {sum.Bound}.", nameof(sum));
+        return sum.Values;
     }
 
     // Converts to grid units. Limits the range, so that a sum with any noise fits easily in 64 bits.
@@ -154,17 +162,18 @@ public sealed class NoisyGrid
     }
 
     /// <summary>
-    /// Takes one noisy gradient step. Rounds <paramref name="sums"/> to the grid, adds this party's noise, and converts
+    /// Takes one noisy gradient step. Rounds a part of a sum to the grid, adds this party's noise, and converts
     /// the result back to the contribution's units. Then sets weights = keep * weights - rate * result. One pass does
     /// all of this, which halves the time of a network's private step.
     /// </summary>
-    /// <param name="sums">Some coordinates of a sum.</param>
+    /// <param name="first">The first coordinate of the part.</param>
     /// <param name="mostUnits">The same as for a release, so that the same sum gives the same result.</param>
-    /// <param name="weights">The same length as <paramref name="sums"/>.</param>
+    /// <param name="weights">As long as the part.</param>
     public void Step(
-        ReadOnlySpan<double> sums, int mostUnits, NoiseStream noise, Span<double> weights, double keep, double rate)
+        ClippedSum sum, int first, int mostUnits, NoiseStream noise, Span<double> weights, double keep, double rate)
     {
         const int Lanes = EightLanes.Count;
+        var sums = Read(sum).Slice(first, weights.Length);
         var most = (double)mostUnits * (1L << Bits);
         var perUnit = -rate / _unitsPerOne;
         var least = Vector512.Create(-most);

@@ -3,12 +3,10 @@
 //      left out.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
 //  Size:     in place.
-//  Speed:    the vector form serves GeneralizedLinearModel.cs, which gives the measurement.
 //  Error:    the exact norm of the result is at most the clip, even with rounding errors in the computed norm. A scaled
 //            contribution ends at most a relative (d + 8) 2^-52 below the clip.
 
 using System.Numerics.Tensors;
-using System.Runtime.Intrinsics;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Core.Privacy;
@@ -35,17 +33,6 @@ public static class NormClipping
         return norm <= safe ? 1 : safe / norm;
     }
 
-    /// <summary>Calculates the same factor for each lane.</summary>
-    public static Vector512<double> Factor(Vector512<double> norms, double clip, int dimension)
-    {
-        var safe = Vector512.Create(Safe(clip, dimension));
-        var factor = Vector512.ConditionalSelect(
-            Vector512.LessThanOrEqual(norms, safe), Vector512<double>.One, safe / norms);
-        // Every comparison with NaN is false.
-        return factor & Vector512.GreaterThanOrEqual(norms, Vector512<double>.Zero)
-            & Vector512.LessThanOrEqual(norms, Vector512.Create(double.MaxValue));
-    }
-
     // The root of a sum of d squares has an error of at most (d + 2)/2 units in the last place. Each product adds one
     // more.
     private static double Safe(double clip, int dimension)
@@ -63,6 +50,18 @@ public static class NormClipping
         RequireClip(clip);
         if (contribution.IsEmpty)
             return true;
+        var square = EightLanes.Dot(contribution, contribution);
+        var isOrdinary = square is > 1e-200 and < 1e200 && clip > 1e-100;
+        if (!isOrdinary)
+            return ClipExtreme(contribution, clip);
+        var factor = Factor(Math.Sqrt(square), clip, contribution.Length);
+        if (factor < 1)
+            TensorPrimitives.Multiply(contribution, factor, contribution);
+        return true;
+    }
+
+    private static bool ClipExtreme(Span<double> contribution, double clip)
+    {
         // The squares of coordinates beyond 1e154 or below 1e-154 do not fit in a double. So the largest coordinate is
         // the unit.
         var largest = TensorPrimitives.MaxMagnitude<double>(contribution);

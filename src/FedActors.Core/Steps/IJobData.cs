@@ -8,7 +8,8 @@ namespace FedActors.Core.Steps;
 /// <summary>The patients of one hospital.</summary>
 public interface IHospitalData : IAsyncDisposable
 {
-    /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread.</summary>
+    /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread. For a
+    /// job with noise, a node opens a view without any patient: see <see cref="IJobData.ReadPatients"/>.</summary>
     /// <param name="snapshot">The rows of the job's study.</param>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
     ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop);
@@ -17,6 +18,10 @@ public interface IHospitalData : IAsyncDisposable
 /// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>
 public interface IJobData
 {
+    /// <summary>The view with the real patients. A job with noise calls this only after its charge, so no refusal can
+    /// depend on a row. Closing this view closes both.</summary>
+    IJobData ReadPatients() => this;
+
     /// <summary>Says whether the hospital can answer. The hub reads the fault.</summary>
     Readiness Check(IQuestion question);
 
@@ -25,7 +30,7 @@ public interface IJobData
     ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop);
 
     /// <summary>For a <see cref="SumStep"/> with noise: what each patient adds to the answer.</summary>
-    ValueTask<IClipsPatients> SplitByPatientAsync(IQuestion question, CancellationToken stop);
+    ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop);
 
     /// <summary>Frees the job's rows and ends its program. The job can be opened again, on the same snapshot.</summary>
     ValueTask CloseAsync() => ValueTask.CompletedTask;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using FedActors.Core.Noise;
+using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -86,4 +87,7 @@ public readonly record struct StepOutcome(bool HasFailed, Exception? Cause)
     /// <summary>For the hospital's log in a job with noise: the first tensor that exceeded the range, or null.
     /// </summary>
     public string? TensorBeyond { get; init; }
+
+    /// <inheritdoc cref="ClippedSum.FirstFailure"/>
+    public Exception? PatientFailure { get; init; }
 }

@@ -9,8 +9,8 @@ namespace FedActors.Core.Steps;
 
 //  One hospital's answer to a question
 //      Without noise: count -> encode. With noise: clip each patient -> add noise -> encode.
-//  Failures: an error would tell the hub something about patients. The hospital sends zeros instead.
-//            Without noise, it adds one to a masked count of failures, which ends the job.
+//  Failures: without noise, the hospital sends zeros, and adds one to a masked count of failures, which ends the job.
+//            With noise, a failure costs only its patient. Any other failure throws, and nothing is sent.
 
 /// <summary>All hospitals answer a question with whole numbers. The sum is exact, and caps no hospital.</summary>
 public sealed record SumStep : Step
@@ -90,22 +90,11 @@ public sealed record SumStep : Step
     {
         var source = input.Noise!;
         var release = new NoisySum(noise, input.Code.Parties, source.Random);
-        var zeros = new double[Question.Length];
         var sum = new long[Question.Length];
-        Exception? cause;
-        try
-        {
-            var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), stop);
-            await release.ReleaseAsync(patients, zeros, sum, stop);
-            cause = release.Cause;
-        }
-        catch (Exception e) when (!stop.IsCancellationRequested)
-        {
-            release.Grid.Release(zeros, mostUnits: 1, source.Random, sum);
-            cause = e;
-        }
+        var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), stop);
+        await release.ReleaseAsync(patients, sum, stop);
         input.Code.EncodeWhole(sum, source.NominalPatients, encoded.Span);
-        return new StepOutcome(cause is not null, cause);
+        return new StepOutcome { PatientFailure = release.FirstFailure };
     }
 
     private static long ToWhole(double number)

@@ -1,6 +1,7 @@
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
@@ -45,9 +46,12 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
         return fault;
     }
 
-    public ValueTask ReadGradientsAsync(
-        ReadOnlyMemory<double> weights, ReadOnlyMemory<int> patients, GradientReader read, CancellationToken stop) =>
-        new(TakeTurnAsync(either => trainer.ReadGradientsAsync(weights, patients, read, either).AsTask(), stop));
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
+        new ProgramGradients(Patients, (patients, read, stop) =>
+            TakeTurnAsync(either => trainer.ReadGradientsAsync(weights, patients, read, either), stop));
+
+    /// <inheritdoc cref="ProgramTrainer.Admit"/>
+    public void Admit(PatientFolder patients) => trainer.Admit(patients);
 
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {

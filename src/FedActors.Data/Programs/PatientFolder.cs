@@ -49,9 +49,16 @@ public sealed class PatientFolder
 
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
     /// as training patients, because most programs fail without any. <see cref="TestedWeights"/> refuses a program
-    /// that learns from them.</summary>
-    public static PatientFolder Create(TrainingJob job, Records train, Records heldOut, PatientSource source) =>
-        new(train, job.OnlyTests ? train : heldOut, source);
+    /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
+    public static PatientFolder Create(TrainingJob job, Records train, Records heldOut, PatientSource source)
+    {
+        if (job.HasNoise)
+        {
+            train = KeepInsideFolder(train);
+            heldOut = KeepInsideFolder(heldOut);
+        }
+        return new(train, job.OnlyTests ? train : heldOut, source);
+    }
 
     /// <summary>The usual endings of image files, in lower case.</summary>
     public static ImmutableArray<string> ImageEndings { get; } =
@@ -308,10 +315,18 @@ public sealed class PatientFolder
             .FirstOrDefault(path => File.Exists(path) && Resolved(new FileInfo(path)) is not null);
     }
 
+    private static Records KeepInsideFolder(Records records)
+    {
+        var paths = records.Table.Columns.Where(column => column.HoldsPaths).ToList();
+        return records.Where(row => !paths.Exists(column => LeavesFolder(column.Text(row) ?? "")));
+    }
+
+    private static bool LeavesFolder(string name) => Path.IsPathRooted(name) || name.Split('/', '\\').Contains("..");
+
     private static void CheckName(PatientSource source, string name)
     {
         var file = source.MayQuote ? $"The file '{name}'" : "A file";
-        if (Path.IsPathRooted(name) || name.Split('/', '\\').Contains(".."))
+        if (LeavesFolder(name))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"{file} in the table has a name that leaves the folder.", source.Where,
                 "Use names relative to the folder of the data, without '..'."));

@@ -7,11 +7,13 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
+
+/// <summary>Receives the gradient of one patient. The next patient overwrites it.</summary>
+internal delegate void GradientReader(Span<double> gradient);
 
 /// <summary>One patient of a task.</summary>
 /// <param name="First">Her first row in the task's table, from 0.</param>

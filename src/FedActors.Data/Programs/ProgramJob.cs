@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Protocol.Identity;
@@ -17,12 +18,13 @@ internal sealed record ProgramJob(
     /// <summary>Whether the program gives gradients and predictions of single patients.</summary>
     public bool ClipsPatients { get; init; }
 
+    /// <summary>With the job's variables.</summary>
     public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
 
     public static ProgramJob From(TrainingJob job) => new(
         job.Job.ShortName, job.Hash, JobFolders.Name(job), job.Model, job.Evaluation.Metrics, job.HasNoise)
     {
         ClipsPatients = job.Privacy.ClipsPatients,
-        Dictionary = job.Job.Dictionary,
+        Dictionary = job.Job.Columns.Entries,
     };
 }

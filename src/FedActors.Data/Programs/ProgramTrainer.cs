@@ -2,6 +2,7 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
@@ -13,7 +14,7 @@ namespace FedActors.Data.Programs;
 /// </summary>
 public sealed class ProgramTrainer : IPatientGradients
 {
-    private readonly PatientFolder _all;
+    private PatientFolder _all;
     private readonly ProgramSite _site;
     private PatientFolder _patients;                                            // those of the job
     private ProgramJob? _job;
@@ -77,7 +78,7 @@ public sealed class ProgramTrainer : IPatientGradients
         if (fault is not null)
             return new Readiness(fault, 0);
         // A simulation says this once for all hospitals.
-        if (!_all.MayQuote && _all.WithoutTarget(_job.Model) is { } note)
+        if (!_all.MayQuote && _all.Trained > 0 && _all.WithoutTarget(_job.Model) is { } note)
             _site.Log(note);
         return new Readiness(null, _patients.Trained);
     }
@@ -120,7 +121,13 @@ public sealed class ProgramTrainer : IPatientGradients
     }
 
     /// <inheritdoc />
-    public async ValueTask ReadGradientsAsync(
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
+        new ProgramGradients(Patients, (patients, read, stop) => ReadGradientsAsync(weights, patients, read, stop));
+
+    /// <summary>Replaces the empty table of a job with noise, after its charge. Prepare the trainer again.</summary>
+    internal void Admit(PatientFolder patients) => _all = patients;
+
+    internal async Task ReadGradientsAsync(
         ReadOnlyMemory<double> weights, ReadOnlyMemory<int> patients, GradientReader read, CancellationToken stop)
     {
         if (!_isIndependent)

@@ -43,8 +43,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     public abstract record Result(Train Task);
 
     /// <summary>
-    /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the only answer. So
-    /// a problem with their values shows only in the masked sum.
+    /// The encoded update, which the machine now owns. Once the trainer has read patients, this is the usual answer. So
+    /// a problem with one patient's values shows only in the masked sum.
     /// </summary>
     /// <param name="Update">Null if the task <see cref="Train.HasVector"/>.</param>
     public sealed record Trained(Train Task, byte[]? Update) : Result(Task);
@@ -67,7 +67,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The round ended before the training finished.</summary>
     public sealed record Cancelled(Train Task) : Result(Task);
 
-    /// <summary>An unexpected exception before any patient was read.</summary>
+    /// <summary>An unexpected exception. No update may leave.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record Failed(Train Task, string Reason) : Result(Task);
 
@@ -111,7 +111,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             return new Refused(task, refusal);
         if (task.HasVector)
             return Release(task, update: null);
-        return await AnswerAsync(task, readiness, privacy?.Noise);
+        if (privacy is null)
+            return await AnswerAsync(task, _job!.View.Data, readiness, noise: null);
+        return await AnswerWithNoiseAsync(task, privacy.Noise);
     }
 
     /// <summary>Frees the job's patients. The next task opens them again.</summary>
@@ -119,7 +121,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     {
         var open = _job;
         _job = null;
-        return open?.Data.CloseAsync() ?? ValueTask.CompletedTask;
+        return open?.View.Data.CloseAsync() ?? ValueTask.CompletedTask;
     }
 
     // The policy may have changed while the task waited.
@@ -171,13 +173,10 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
                 await CloseAsync();
                 _notes.Clear();
                 var data = await site.Data.OpenAsync(task.Round.Run, snapshot, default);
-                _job = new OpenJob(task.Round.Run.Hash, snapshot, data);
+                _job = new OpenJob(task.Round.Run.Hash, snapshot, new DataView(data));
             }
 
-            var readiness = await PrepareStepAsync(_job, task.Round.Step);
-            foreach (var note in readiness.Notes.Where(_notes.Add))
-                Log(Severity.Warning, "{Hospital} should check its data: {Note}", site.Hospital, note);
-            return readiness;
+            return await PrepareStepAsync(_job.View, task.Round.Step);
         }
         catch (FaultException e)
         {
@@ -186,15 +185,17 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     }
 
     // All rounds of a training share one preparation. Data that are prepared for another model could reveal more.
-    private async ValueTask<Readiness> PrepareStepAsync(OpenJob job, Step step)
+    private async ValueTask<Readiness> PrepareStepAsync(DataView view, Step step)
     {
         var model = step.Model?.Description;
-        if (model is not null && model == job.Model)
-            return job.Readiness!;
+        if (model is not null && model == view.Model)
+            return view.Readiness!;
 
-        var readiness = await step.PrepareAsync(job.Data);
-        _job = job with { Model = model, Readiness = readiness };
-        return readiness;
+        view.Readiness = await step.PrepareAsync(view.Data);
+        view.Model = model;
+        foreach (var note in view.Readiness.Notes.Where(_notes.Add))
+            Log(Severity.Warning, "{Hospital} should check its data: {Note}", site.Hospital, note);
+        return view.Readiness;
     }
 
     // Each new attempt at a round is charged again.
@@ -208,11 +209,29 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         return null;
     }
 
-    private async ValueTask<Result> AnswerAsync(Train task, Readiness readiness, NoiseSource? noise)
+    // The ledger is charged. Only now does a job with noise read its patients.
+    private async ValueTask<Result> AnswerWithNoiseAsync(Train task, NoiseSource noise)
+    {
+        try
+        {
+            var patients = _job!.Patients ??= new DataView(_job.View.Data.ReadPatients());
+            var readiness = await PrepareStepAsync(patients, task.Round.Step);
+            if (readiness.Fault is { } fault)
+                throw new IncidentException($"The patients could not be prepared: {fault.Code}");
+            return await AnswerAsync(task, patients.Data, readiness, noise);
+        }
+        // A sum without all of this hospital's patients would exceed its bound. The message can quote a patient.
+        catch (Exception e)
+        {
+            return new Failed(task, e is IncidentException ? e.Message : UnexpectedError.Locate(e));
+        }
+    }
+
+    private async ValueTask<Result> AnswerAsync(Train task, IJobData data, Readiness readiness, NoiseSource? noise)
     {
         var id = task.Offer.Id;
         var code = task.Round.Code;
-        var input = new StepInput(site.Hospital, _job!.Data, code, readiness.Patients)
+        var input = new StepInput(site.Hospital, data, code, readiness.Patients)
         {
             Noise = noise,
             Progress = Watch(id),
@@ -225,6 +244,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             var outcome = await task.Round.Step.AnswerAsync(input, update, task.Stop);
             if (outcome.HasFailed)
                 LogFailure(id, outcome.Cause);
+            if (outcome.PatientFailure is { } failure)
+                LogPatientFailure(id, failure);
             if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
                 LogShortened(id, tensor);
         }
@@ -287,6 +308,14 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
                 JobFaults.NotFinite.Code(), site.Hospital, id);
     }
 
+    private void LogPatientFailure(RoundId id, Exception failure)
+    {
+        var place = UnexpectedError.Locate(failure);
+        if (_notes.Add(place))
+            Log(Severity.Warning, "Some patients of {Hospital} add nothing to {RoundId}, because their rows caused an "
+                + "exception: {Place}", site.Hospital, id, place);
+    }
+
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
         "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
             + "job.secure-aggregation.range. The job has noise, so the researcher does not get this warning",
@@ -302,8 +331,21 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             NumberText.Of(limit.Epsilon, 4));
     }
 
-    /// <param name="Model">Describes the model that the data are prepared for; null if there is none.</param>
-    /// <param name="Readiness">What that preparation has found.</param>
-    private sealed record OpenJob(
-        Digest Hash, Digest Snapshot, IJobData Data, string? Model = null, Readiness? Readiness = null);
+    /// <param name="View">In a job with noise, it has no patients.</param>
+    private sealed record OpenJob(Digest Hash, Digest Snapshot, DataView View)
+    {
+        /// <summary>The patients of a job with noise; null before its first charge.</summary>
+        public DataView? Patients { get; set; }
+    }
+
+    private sealed class DataView(IJobData data)
+    {
+        public IJobData Data => data;
+
+        /// <summary>Describes the model that the data are prepared for; null if there is none.</summary>
+        public string? Model { get; set; }
+
+        /// <summary>What that preparation has found.</summary>
+        public Readiness? Readiness { get; set; }
+    }
 }

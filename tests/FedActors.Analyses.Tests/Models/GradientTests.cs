@@ -88,7 +88,6 @@ public class GradientTests
             model.LossAndGradient(parameters, PatientBatch.All(patients), gradient);
             model.LossAndGradient(parameters, PatientBatch.Of(patients, rows), gradient);
             model.Loss(parameters, PatientBatch.All(patients));
-            (model as IPerPatientModel)?.ClippedGradientSum(parameters, PatientBatch.Of(patients, rows), 1, gradient);
         }
         for (var warm = 0; warm < 50; warm++)
             Steps();

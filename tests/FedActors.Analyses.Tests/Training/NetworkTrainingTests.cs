@@ -284,7 +284,7 @@ public sealed class NetworkTrainingTests
     }
 
     /// <summary>Changes a copy of the model, and subtracts in binary32, as the node does for a program.</summary>
-    private sealed class Stepper(int hospital, int patients, Training train) : ITrainer, IClipsPatients
+    private sealed class Stepper(int hospital, int patients, Training train) : IPatientGradients
     {
         public int Patients => patients;
 
@@ -301,13 +301,8 @@ public sealed class NetworkTrainingTests
             return ValueTask.FromResult(new TrainingResult(patients, loss));
         }
 
-        public ValueTask ClippedSumAsync(
-            ReadOnlyMemory<double> model, ReadOnlyMemory<int> drawn, double clip, Memory<double> sum,
-            CancellationToken stop)
-        {
-            sum.Span.Clear();
-            return ValueTask.CompletedTask;
-        }
+        public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
+            new PatientVectors(Patients, (_, _) => { });
 
         public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             throw new NotSupportedException();

@@ -53,10 +53,10 @@ public sealed class PrivacyAuditTests
     }
 
     [Test]
-    public void A_patient_who_is_clipped_to_twice_the_norm_is_caught([Values(1UL, 2UL, 3UL)] ulong seed)
+    public void A_patient_who_counts_twice_is_caught([Values(1UL, 2UL, 3UL)] ulong seed)
     {
         var noise = AnalyticGaussian.Sigma(1, Delta);
-        Assert.That(EpsilonAtLeast(noise, noise, seed, forgetful: 2), Is.GreaterThan(1), $"seed {seed}");
+        Assert.That(EpsilonAtLeast(noise, noise, seed, copies: 2), Is.GreaterThan(1), $"seed {seed}");
     }
 
     [Test]
@@ -67,19 +67,19 @@ public sealed class PrivacyAuditTests
         var noise = AnalyticGaussian.Sigma(1, Delta);
         var grid = new NoisyGrid(Canaries, Clip, noise, Honest, 12, 32_768);
         var (source, isIn) = (new SeededSource(seed), Coins(seed));
-        var sum = Release(grid, isIn, source, forgetful: 1);
+        var sum = Release(grid, isIn, source, copies: 1);
         for (var other = 1; other < Honest; other++)
-            sum = [.. sum.Zip(Release(grid, new bool[Canaries], source, forgetful: 1), (a, b) => a + b)];
+            sum = [.. sum.Zip(Release(grid, new bool[Canaries], source, copies: 1), (a, b) => a + b)];
         Assert.That(Judge(sum, isIn), Is.LessThanOrEqualTo(1), $"seed {seed}");
     }
 
-    private static double EpsilonAtLeast(double promised, double drawn, ulong seed, double forgetful = 1)
+    private static double EpsilonAtLeast(double promised, double drawn, ulong seed, int copies = 1)
     {
         Assert.That(PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(1, promised, 1)).Spent(Delta).Epsilon,
             Is.EqualTo(1).Within(1e-6));
         var grid = new NoisyGrid(Canaries, Clip, drawn, shares: 1, bits: 12, mostUnits: 32_768);
         var isIn = Coins(seed);
-        return Judge(Release(grid, isIn, new SeededSource(seed), forgetful), isIn);
+        return Judge(Release(grid, isIn, new SeededSource(seed), copies), isIn);
     }
 
     private static bool[] Coins(ulong seed)
@@ -88,14 +88,14 @@ public sealed class PrivacyAuditTests
         return [.. Enumerable.Range(0, Canaries).Select(_ => coins.NextUniform() < 0.5)];
     }
 
-    private static long[] Release(NoisyGrid grid, bool[] isIn, IRandomSource source, double forgetful)
+    private static long[] Release(NoisyGrid grid, bool[] isIn, IRandomSource source, int copies)
     {
         var plan = PrivatePlans.Of(1, clip: Clip, weightCap: 32_768).Bind();
-        double[] who =
-            [.. Enumerable.Range(0, Canaries).Where(canary => isIn[canary]).Select(canary => (double)canary)];
+        var present = Enumerable.Range(0, Canaries).Where(canary => isIn[canary]);
+        double[] who = [.. present.SelectMany(canary => Enumerable.Repeat<double>(canary, copies))];
         var released = new long[Canaries];
         Releases.Release(
-            plan, grid, new CanaryModel(forgetful), new double[Canaries],
+            plan, grid, new CanaryModel(), new double[Canaries],
             new PatientTable(["direction"], who, new double[who.Length]), source, released);
         return released;
     }
@@ -111,8 +111,8 @@ public sealed class PrivacyAuditTests
     /// <summary>
     /// Patient k's gradient is unbounded in direction k, so after clipping its length equals the clip.
     /// </summary>
-    /// <param name="forgetful">The factor by which the model exceeds the clip; 1 for a correct model.</param>
-    private sealed class CanaryModel(double forgetful) : IPerPatientModel
+    /// <param name="copies">The factor by which the model exceeds the clip; 1 for a correct model.</param>
+    private sealed class CanaryModel : IPerPatientModel
     {
         public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) => inputs;
 
@@ -121,18 +121,10 @@ public sealed class PrivacyAuditTests
         public ModelLayout Layout { get; } =
             new([new ModelTensor("canaries", 0, [Canaries], Canaries, IsRegularized: false)], OutcomeKind.Binary, 1);
 
-        public void ClippedGradientSum(
-            ReadOnlySpan<double> parameters, PatientBatch batch, double clip, Span<double> sum)
-        {
-            sum.Clear();
-            for (var i = 0; i < batch.Count; i++)
-                sum[(int)batch.Patients.Row(batch.RowAt(i))[0]] += NormClipping.Factor(1e9, forgetful * clip, 1) * 1e9;
-        }
-
         public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch) => throw new NotSupportedException();
 
         public double LossAndGradient(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient) =>
-            throw new NotSupportedException();
+            gradient[(int)batch.Patients.Row(batch.RowAt(0))[0]] = 1e9;
 
         public void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers) =>
             throw new NotSupportedException();

@@ -35,7 +35,7 @@ public sealed class PrivateTrainingTests
         var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
         var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
         var noise = new long[4];
-        grid.Release(new double[4], 1, new SeededSource(Seed), noise);
+        grid.Release(new ClippedSum(new double[4], 0), 1, new SeededSource(Seed), noise);
         Assert.That(Released(plan, grid, model, new double[4], new PatientTable(["a", "b", "c"], [], [])),
             Is.EqualTo(noise));
     }
@@ -49,7 +49,7 @@ public sealed class PrivateTrainingTests
         // Sampling comes before the noise, so consume the same number of random words from an identical source.
         using var twin = grid.Open(new SeededSource(Seed));
         new PoissonSampling(1e-12).Draw(twin.Words, 20, new int[20]);
-        grid.Release(new double[4], 1, twin, noise);
+        grid.Release(new ClippedSum(new double[4], 0), 1, twin, noise);
         Releases.Release(plan, grid, model, new double[4], MadeUpPatients.Of(20, 3), source, released);
         Assert.That(released, Is.EqualTo(noise));
     }
@@ -64,7 +64,7 @@ public sealed class PrivateTrainingTests
         var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
         var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
         var noise = new long[4];
-        grid.Release(new double[4], 1, new SeededSource(Seed), noise);
+        grid.Release(new ClippedSum(new double[4], 0), 1, new SeededSource(Seed), noise);
         var sum = Released(plan, grid, model, [weight, weight, -weight, weight], MadeUpPatients.Of(20, 3))
             .Zip(noise, (a, b) => (double)(a - b)).ToArray();
         Assert.That(Math.Sqrt(sum.Sum(x => x * x)), Is.LessThanOrEqualTo(20 * grid.L2));
@@ -207,7 +207,7 @@ public sealed class PrivateTrainingTests
         var plan = PrivatePlans.Of(2, clip: 0.5).Bind();
         var grid = new NoisyGrid(3, 0.5, 20, 1, 16, 1);
         var (noise, released) = (new long[3], new long[3]);
-        grid.Release(new double[3], 1, new SeededSource(Seed), noise);
+        grid.Release(new ClippedSum(new double[3], 0), 1, new SeededSource(Seed), noise);
         Releases.OnGrid(plan, grid, new SeededSource(Seed)).ReleaseUpdate([30, 0, -40], released);
         Assert.That(released.Zip(noise, (a, b) => (a - b) / 65536.0),
             Is.EqualTo((double[])[0.3, 0, -0.4]).Within(1e-4));

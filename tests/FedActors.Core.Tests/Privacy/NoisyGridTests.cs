@@ -19,15 +19,16 @@ public sealed class NoisyGridTests
         var random = new SplitMix64(Seed);
         double[] sums = [.. Enumerable.Range(0, Count).Select(_ => (300 * random.NextUniform() - 150) / 64)];
         sums[7] = double.NaN;
+        var sum = new ClippedSum(sums, grid.Clip);
         double[] start = [.. Enumerable.Range(0, Count).Select(_ => random.NextNormal())];
         var (moved, released, values) = (start.ToArray(), new long[Count], new double[Count]);
         // In two parts, as the tensors of a model are.
         using (var noise = grid.Open(new SeededSource(Seed)))
         {
-            grid.Step(sums.AsSpan(0, 500), mostUnits: 3, noise, moved.AsSpan(0, 500), keep: 0.999, rate: 0.01);
-            grid.Step(sums.AsSpan(500), mostUnits: 3, noise, moved.AsSpan(500), keep: 0.999, rate: 0.01);
+            grid.Step(sum, first: 0, mostUnits: 3, noise, moved.AsSpan(0, 500), keep: 0.999, rate: 0.01);
+            grid.Step(sum, first: 500, mostUnits: 3, noise, moved.AsSpan(500), keep: 0.999, rate: 0.01);
         }
-        grid.Release(sums, mostUnits: 3, new SeededSource(Seed), released);
+        grid.Release(sum, mostUnits: 3, new SeededSource(Seed), released);
         grid.ToReals(released, values);
         var expected = start.Zip(values, (weight, value) => 0.999 * weight - 0.01 * value);
         Assert.That(moved, Is.EqualTo(expected).Within(1e-12));
@@ -215,7 +216,7 @@ public sealed class NoisyGridTests
     private static long[] Released(NoisyGrid grid, double[] sum, IRandomSource random, int mostUnits = 64)
     {
         var released = new long[sum.Length];
-        grid.Release(sum, mostUnits, random, released);
+        grid.Release(new ClippedSum(sum, grid.Clip), mostUnits, random, released);
         return released;
     }
 

@@ -73,6 +73,19 @@ public sealed class PrivateRoundTests : IDisposable
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
     }
 
+    [TestCase(PrivacyMode.PatientLocal)]
+    [TestCase(PrivacyMode.PatientDistributed)]
+    public void A_failure_that_is_not_one_patients_own_is_charged_and_gives_no_update(PrivacyMode mode)
+    {
+        var ledger = Ledger();
+        var broken = new Picky { Failure = new IncidentException("The program has died.") };
+
+        var answer = Run(Plan(mode), Site(ledger, SecureRandomSource.Instance) with { Data = new TrainerData(broken) });
+
+        Assert.That(answer, Is.InstanceOf<JobTrainer.Failed>());
+        Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
+    }
+
     [Test]
     public void The_same_round_asked_for_again_is_charged_again_and_never_gets_fresh_noise_on_the_old_charge()
     {
@@ -154,9 +167,11 @@ public sealed class PrivateRoundTests : IDisposable
         new JobTrainer(site, _log.Add).RunAsync(_study.CreateTask(plan, round)).AsTask().Result;
 
     /// <summary>A trainer that throws when it is asked to process patients.</summary>
-    private sealed class Picky : ITrainer, IClipsPatients
+    private sealed class Picky : IPatientGradients
     {
         public int Patients => 12;
+
+        public Exception Failure { get; init; } = new InvalidOperationException("An unexpected value.");
 
         public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, Patients));
@@ -167,9 +182,8 @@ public sealed class PrivateRoundTests : IDisposable
         public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             throw new NotSupportedException();
 
-        public ValueTask ClippedSumAsync(
-            ReadOnlyMemory<double> model, ReadOnlyMemory<int> patients, double clip, Memory<double> sum,
-            CancellationToken stop) => throw new InvalidOperationException("A patient's value is not expected here.");
+        public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
+            new PatientVectors(Patients, (_, _) => throw Failure);
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

@@ -136,7 +136,8 @@ public sealed class NoisyPaperTests
             var vector = new double[opened.Length];
             for (var patient = 0; patient < patients.Patients; patient++)
             {
-                await patients.ClippedSumAsync(vector, new[] { patient }, clip: 1e9, vector, default);
+                Array.Clear(vector);
+                await patients.WriteAsync(patient, vector, default);
                 if (TensorPrimitives.Norm<double>(vector) > 1 + 1e-9)
                     Assert.Fail($"Patient {patient} exceeds the clip in the step '{step.Name}'.");
             }

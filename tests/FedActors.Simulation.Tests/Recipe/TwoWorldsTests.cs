@@ -78,12 +78,11 @@ public sealed class TwoWorldsTests
     private static async Task<double[]> AddWithoutNoiseAsync(NoisyRun world, SumStep step)
     {
         var totals = new double[step.Question.Length];
-        var own = new double[totals.Length];
         foreach (var hospital in world.Hospitals)
         {
             await step.PrepareAsync(hospital);
             var patients = await hospital.SplitByPatientAsync(step.Question, default);
-            await patients.ClippedSumAsync(own, Enumerable.Range(0, patients.Patients).ToArray(), 1, own, default);
+            var own = Releases.AddAll(patients, totals.Length, clip: 1);
             TensorPrimitives.Add(totals, own, totals);
         }
         return totals;

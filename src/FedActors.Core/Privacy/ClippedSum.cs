@@ -1,0 +1,84 @@
+//  The enforcement point of differential privacy
+//      For each patient: compute her vector, catch its failure, clip it, and add it. So one patient moves the sum by at
+//      most the clip (its L2 sensitivity). NoisyGrid takes no other sum, and no other code reads or changes this one.
+//  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
+//  Proof:    ClippedSum.md
+
+using System.Numerics.Tensors;
+
+namespace FedActors.Core.Privacy;
+
+/// <summary>A sum of clipped vectors that has no noise yet.</summary>
+public sealed class ClippedSum
+{
+    private readonly double[] _values;
+
+    internal ClippedSum(double[] values, double bound)
+    {
+        _values = values;
+        Bound = bound;
+    }
+
+    /// <summary>One patient moves the sum by at most this Euclidean length.</summary>
+    public double Bound { get; }
+
+    /// <summary>The first failure of a patient's vector; null if there was none. Only the hospital's own log may get
+    /// its type and its place.</summary>
+    public Exception? FirstFailure { get; private set; }
+
+    internal ReadOnlySpan<double> Values => _values;
+
+    /// <summary>Adds the vectors of some patients. One that fails, or is not finite, counts as zeros.</summary>
+    /// <param name="drawn">Numbers of patients, strictly ascending; may be empty.</param>
+    /// <param name="length">The numbers in a vector.</param>
+    /// <param name="clip">Above 0 and finite, in the units of the vectors.</param>
+    /// <exception cref="ArgumentException">A patient would count twice.</exception>
+    /// <exception cref="IncidentException">A failure concerns more than one patient.</exception>
+    public static async ValueTask<ClippedSum> AddAsync(
+        IPatientVectors patients, ReadOnlyMemory<int> drawn, int length, double clip, CancellationToken stop)
+    {
+        RequireAscending(drawn.Span);
+        patients.Expect(drawn);
+        var sum = new ClippedSum(new double[length], clip);
+        var vector = new double[length];
+        for (var i = 0; i < drawn.Length; i++)
+        {
+            stop.ThrowIfCancellationRequested();
+            Array.Clear(vector);
+            try
+            {
+                await patients.WriteAsync(drawn.Span[i], vector, stop);
+            }
+            catch (Exception e) when (IsHerOwn(e))
+            {
+                sum.FirstFailure ??= e;
+                continue;
+            }
+            NormClipping.Clip(vector, clip);
+            TensorPrimitives.Add(sum._values, vector, sum._values);
+        }
+        stop.ThrowIfCancellationRequested();
+        return sum;
+    }
+
+    /// <summary>For the mode <c>hospital</c>: a whole update, clipped to half of <paramref name="clip"/>. One patient
+    /// can at most turn it into its opposite. An update that is not finite counts as zeros.</summary>
+    public static ClippedSum OfHospital(ReadOnlySpan<double> update, double clip)
+    {
+        var values = update.ToArray();
+        NormClipping.Clip(values, clip / 2);
+        return new ClippedSum(values, clip);
+    }
+
+    // Other patients can have used up the memory.
+    private static bool IsHerOwn(Exception failure) => failure is not (IncidentException or OutOfMemoryException);
+
+    private static void RequireAscending(ReadOnlySpan<int> drawn)
+    {
+        for (var i = 1; i < drawn.Length; i++)
+        {
+            if (drawn[i] <= drawn[i - 1])
+                throw new ArgumentException("The patients of a sum must be strictly ascending.", nameof(drawn));
+        }
+    }
+}

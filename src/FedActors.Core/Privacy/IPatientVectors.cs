@@ -1,0 +1,22 @@
+namespace FedActors.Core.Privacy;
+
+/// <summary>A question with noise, as a function from one patient to her vector. Only <see cref="ClippedSum"/> adds
+/// these vectors, so their arithmetic needs no proof.</summary>
+public interface IPatientVectors
+{
+    /// <summary>The number of patients. Only the sampling uses it.</summary>
+    int Patients { get; }
+
+    /// <summary>Names the patients that <see cref="WriteAsync"/> will get, in their order. Another process can then
+    /// compute their vectors in batches.</summary>
+    void Expect(ReadOnlyMemory<int> drawn)
+    {
+    }
+
+    /// <summary>Writes a vector that follows from this patient's rows, the job and the public state alone. If it
+    /// throws, she adds nothing.</summary>
+    /// <param name="patient">From 0 to <see cref="Patients"/> - 1.</param>
+    /// <param name="vector">All zeros, and as long as the sum.</param>
+    /// <exception cref="IncidentException">The failure is not this patient's alone.</exception>
+    ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop);
+}
