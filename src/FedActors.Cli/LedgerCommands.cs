@@ -160,7 +160,7 @@ internal static class LedgerCommands
     private static JsonObject Document(PrivacyLedger ledger, PrivacyBudget cap, PrivacyRefusal? refusal) => new()
     {
         ["scope"] = ledger.Scope,
-        ["spent"] = Pair(ledger.Spent),
+        ["spent"] = Pair(ledger.SpentUnder(cap)),
         ["cap"] = Pair(cap),
         ["left"] = Pair(Left(ledger, cap)),
         ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.Left) : null,
@@ -189,20 +189,20 @@ internal static class LedgerCommands
 
     // Under Renyi composition all jobs share one delta, so no job uses it up.
     private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap) => new(
-        Math.Max(0, cap.Epsilon - ledger.Spent.Epsilon),
-        ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - ledger.Spent.Delta) : cap.Delta);
+        Math.Max(0, cap.Epsilon - ledger.SpentUnder(cap).Epsilon),
+        ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - ledger.SpentUnder(cap).Delta) : cap.Delta);
 
     private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isOfLedger)
     {
         void Line(string name, string value) => output.WriteLine($"{name,-14}{value}");
         Line("scope", ledger.Scope);
-        Line("spent", $"{ledger.Spent}");
+        Line("spent", $"{ledger.SpentUnder(cap)}");
         var capOf = "set by the policy";
         if (isOfLedger)
             capOf = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
         Line("cap", $"{cap}, {capOf}");
         Line("left", $"{Left(ledger, cap)}");
-        if (ledger.Spent.Epsilon > cap.Epsilon || ledger.Spent.Delta > cap.Delta)
+        if (ledger.SpentUnder(cap).Epsilon > cap.Epsilon || ledger.SpentUnder(cap).Delta > cap.Delta)
             Line("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");
         Line("rounds left", ledger.Grants.Any()

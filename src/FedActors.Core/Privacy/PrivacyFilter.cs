@@ -29,6 +29,10 @@ public readonly record struct CompositionRule(int? RenyiOrder, double Delta)
         var best = RdpAccountant.IntegerOrders.MaxBy(order => RdpAccountant.MeasureRoom(order, limit) / order);
         return new CompositionRule((int)best, limit.Delta);
     }
+
+    /// <summary>The delta that converts divergences under a limit. A hospital that declares more patients must lower
+    /// its limit, perhaps below <see cref="Delta"/>.</summary>
+    public double ChooseDelta(double limit) => limit > 0 ? Math.Min(Delta, limit) : Delta;
 }
 
 /// <summary>
@@ -45,7 +49,11 @@ public sealed class PrivacyFilter
         (_rule, _divergences, _pairs) = (rule, divergences, pairs);
 
     /// <summary>The largest privacy loss of everything added so far, rounded up.</summary>
-    public PrivacyBudget Spent => Total.ToBudget();
+    public PrivacyBudget Spent => SpentAt(_rule.Delta);
+
+    /// <summary>As <see cref="Spent"/>, but the divergences are converted with this delta if it is the smaller one.
+    /// </summary>
+    public PrivacyBudget SpentAt(double delta) => ComputeTotal(delta).ToBudget();
 
     /// <summary>The filter before the first job.</summary>
     /// <exception cref="FaultException">Delta is out of range.</exception>
@@ -62,7 +70,7 @@ public sealed class PrivacyFilter
 
     /// <summary>The filter after <paramref name="job"/>. Null if epsilon or delta would exceed the limit.</summary>
     public PrivacyFilter? Admit(PrivacyTerms job, PrivacyBudget limit) =>
-        Add(job) is var next && next.Total.IsWithin(limit) ? next : null;
+        Add(job) is var next && next.ComputeTotal(limit.Delta).IsWithin(limit) ? next : null;
 
     /// <summary>Adds a job whose parameters are all fixed. A Renyi order ignores the job's own delta.</summary>
     public PrivacyFilter Add(PrivacyTerms job) =>
@@ -72,9 +80,13 @@ public sealed class PrivacyFilter
     public PrivacyFilter Add(PrivacyBudget loss) => new(_rule, _divergences, _pairs.Add(loss));
 
     // A reconciliation charges the difference between two ledgers. This difference must cover the jobs between them.
-    private Pair Total => _divergences is { IsEmpty: false } jobs
-        ? _pairs.Add(new PrivacyBudget(jobs.Additive(_rule.Delta), _rule.Delta))
-        : _pairs;
+    private Pair ComputeTotal(double mostDelta)
+    {
+        if (_divergences is not { IsEmpty: false } jobs)
+            return _pairs;
+        var delta = _rule.ChooseDelta(mostDelta);
+        return _pairs.Add(new PrivacyBudget(jobs.Additive(delta), delta));
+    }
 
     private readonly record struct Pair(decimal Epsilon, decimal Delta)
     {

@@ -127,7 +127,11 @@ public sealed class PrivacyLedger
 
     /// <summary>The privacy loss of all grants and reconciliations together, for people. The limit is enforced on the
     /// amount in <see cref="Head"/>. With a Renyi order, the two can differ.</summary>
-    public PrivacyBudget Spent => Rule.RenyiOrder is null ? Head.Spent : Summarise();
+    public PrivacyBudget Spent => SpentUnder(Limit);
+
+    /// <summary>As <see cref="Spent"/>, in terms that compare with this limit.</summary>
+    public PrivacyBudget SpentUnder(PrivacyBudget limit) =>
+        Rule.RenyiOrder is null ? Head.Spent : Summarise(Rule.ChooseDelta(limit.Delta));
 
     /// <summary>
     /// A witnessed head that does not match these records. Null if there is none or an operator has reconciled the
@@ -190,7 +194,7 @@ public sealed class PrivacyLedger
             return new LedgerDecision.Refused(new PrivacyRefusal.JobRepeated(request.Job));
         if (_spent.Admit(request.Terms, limit) is null)
             return new LedgerDecision.Refused(
-                new PrivacyRefusal.BudgetExhausted(Scope, Spent, request.Terms.Cost, limit));
+                new PrivacyRefusal.BudgetExhausted(Scope, SpentUnder(limit), request.Terms.Cost, limit));
         var granted = new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit);
         return Accept([granted, .. ListCharges(Head.Sequence + 1)]);
 
@@ -285,16 +289,17 @@ public sealed class PrivacyLedger
 
     // One job shows its own cost. Several show their best order, but never less than the largest of them. Lost jobs
     // are known only at the enforced order.
-    private PrivacyBudget Summarise()
+    private PrivacyBudget Summarise(double delta)
     {
+        var enforced = _spent.SpentAt(delta);
         var jobs = Grants.Where(grant => grant.Counts).Select(grant => grant.Terms).ToList();
         if (jobs.Count == 0 || !_reconciled.IsEmpty)
-            return Head.Spent;
-        if (jobs is [var only])
+            return enforced;
+        if (jobs is [var only] && (only.Cost.Delta <= delta || delta == Rule.Delta))
             return only.Cost;
         var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Whole));
-        var together = Math.Min(all.Spent(Rule.Delta).Epsilon, Head.Spent.Epsilon);
-        return new PrivacyBudget(Math.Max(together, jobs.Max(job => job.Cost.Epsilon)), Rule.Delta);
+        var together = Math.Min(all.Spent(delta).Epsilon, enforced.Epsilon);
+        return new PrivacyBudget(Math.Max(together, jobs.Max(job => job.Cost.Epsilon)), delta);
     }
 
     private PrivacyLedger Closing(LedgerRecord record, ImmutableDictionary<long, LedgerGrant> grants)

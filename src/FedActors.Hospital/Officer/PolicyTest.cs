@@ -70,7 +70,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
             ? new LedgerReading(
                 PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
             : LedgerReading.Of(Ledger);
-        var spent = reading.Ledger?.Spent.ToString() ?? "unknown";
+        var spent = reading.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
         var refusal = reading.Damage ?? TryCharge(reading.Ledger!, now);
         return new RuleVerdict(
             "epsilon-lifetime", $"{job.Price()}; already spent: {spent}", $"at most {policy.Lifetime}", refusal);
