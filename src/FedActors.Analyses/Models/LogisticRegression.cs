@@ -29,8 +29,6 @@ public readonly struct LogisticLink : ILink
     public static string Export(OnnxGraph graph, string scores) => graph.Add("Sigmoid", scores);
 
     /// <inheritdoc />
-    /// <remarks>Beyond this score, the vector exponential is slow for all patients of the same
-    /// vector.</remarks>
     public static double NoRow => -700;
 
     /// <inheritdoc />
@@ -52,7 +50,11 @@ public readonly struct LogisticLink : ILink
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector512<double> Probability(Vector512<double> z, out Vector512<double> t)
     {
-        t = Vector512.Exp(-Vector512.Abs(z));
+        // If one lane is beyond 708, Exp rounds all lanes differently. One patient would change the risks of others.
+        var size = Vector512.Abs(z);
+        var isOrdinary = Vector512.LessThanOrEqual(size, Vector512.Create(708.0));
+        var zeroOrNaN = z & Vector512.IsNaN(z);
+        t = Vector512.ConditionalSelect(isOrdinary, Vector512.Exp(-(size & isOrdinary)), zeroOrNaN);
         var larger = Vector512<double>.One / (Vector512<double>.One + t);
         return Vector512.ConditionalSelect(Vector512.GreaterThanOrEqual(z, Vector512<double>.Zero), larger, t * larger);
     }
