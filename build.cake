@@ -63,7 +63,7 @@ Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").Does((
     }
 });
 
-// The tests that repeat a training or the fault simulator many times. CI runs their neighbours with few runs.
+// The tests that repeat a training, a sampler or the fault simulator many times. CI runs their short versions.
 Task("ManyRuns").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotNetTestSettings
 {
     Configuration = configuration,

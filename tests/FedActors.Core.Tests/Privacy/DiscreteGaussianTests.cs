@@ -19,7 +19,7 @@ public sealed class DiscreteGaussianTests
         () => Fits(100, draws: 1_000_000, seed: 20261123, claimed: 102), Throws.TypeOf<AssertionException>());
 
     [Test]
-    [Category("Slow")]
+    [Category("ManyRuns")]
     public void Frequencies_of_a_hundred_million_draws_fit_the_probabilities(
         [Values(0.5, 1, 2.5, 10, 64, 91, 1000)] double sigma) =>
         Fits(sigma, draws: 100_000_000, seed: 7);

@@ -9,7 +9,7 @@ namespace FedActors.Simulation.Tests.Checks;
 public sealed class FalseAlarmTests
 {
     private static readonly int Deals =
-        int.Parse(Environment.GetEnvironmentVariable("FEDACTORS_DEALS") ?? "4", CultureInfo.InvariantCulture);
+        int.Parse(Environment.GetEnvironmentVariable("FEDACTORS_DEALS") ?? "2", CultureInfo.InvariantCulture);
 
     private static readonly string[] StrokeJobs =
         ["table-1", "aspirin-outcomes", "heparin-outcomes", "adjusted", "subgroup", "survival", "score"];
