@@ -126,9 +126,9 @@ public sealed class PrivacyAttackTests
 
             double[] Gradient(int[] rows)
             {
-                var sum = new double[Features + 1];
-                model.ClippedGradientSum(parameters, PatientBatch.Of(people, rows), plan.Privacy.Clip, sum);
-                return sum;
+                var patients = Releases.Split(model, parameters, people);
+                var sum = ClippedSum.AddAsync(patients, rows, Features + 1, plan.Privacy.Clip, default).AsTask().Result;
+                return sum.Values.ToArray();
             }
         }
         return (double)picked / Attempts;

@@ -111,7 +111,6 @@ public sealed class PrivacyAuditTests
     /// <summary>
     /// Patient k's gradient is unbounded in direction k, so after clipping its length equals the clip.
     /// </summary>
-    /// <param name="copies">The factor by which the model exceeds the clip; 1 for a correct model.</param>
     private sealed class CanaryModel : IPerPatientModel
     {
         public string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs) => inputs;

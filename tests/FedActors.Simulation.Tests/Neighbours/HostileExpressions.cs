@@ -17,10 +17,13 @@ internal sealed class HostileExpressions(Random random)
     /// <summary>A number whose range seems to follow from the dictionary.</summary>
     public string DrawBounded() => Choose(
         () => Pick("age", "crea", "days"),
-        () => HasVariables ? "v" : $"1 + 0 * age + 0.5 * {Her}",
-        () => HasVariables ? "v" : $"age + {Her} * 1e-60 * 1e300 * {Pick("1e68", "-1e68", "1e-200")}",
+        () => HasVariables ? "v" : DrawBetweenSteps(),
+        () => HasVariables ? "v" : DrawBeyondRange(),
         () => $"pmin(pmax(age + {DrawNumber(depth: 3)}, {Pick("0", "-5")}), {Pick("1", "200", "1e15")})",
         () => $"ifelse({Her}, {Pick("NA", "0", "-1", "0.5", "1e15")}, {Pick("age", "died", "stage")})");
+
+    /// <summary>Mostly a number that leaves its steps or its apparent range for her alone.</summary>
+    public string DrawVariable() => Choose(DrawBounded, DrawBetweenSteps, DrawBeyondRange);
 
     public string DrawNumber(int depth) => depth == 0 ? DrawLeaf() : Choose(
         DrawLeaf,
@@ -45,18 +48,23 @@ internal sealed class HostileExpressions(Random random)
         () => $"I({DrawBounded()})",
         DrawCategory,
         DrawSpline,
+        DrawSpline,
         () => $"I({DrawBounded()}){Pick(":", " * ")}{Pick("sex", Her.Insert(0, "I"))}");
 
     public string DrawSurvival() => $"Surv({Pick("days", "v", DrawBounded())}, {Pick("died", DrawCondition())})";
 
     private string Choose(params Func<string>[] choices) => choices[random.Next(choices.Length)]();
 
-    private string DrawColumn() => Pick("age", "crea", HasVariables ? "v" : "days");
+    private string DrawBetweenSteps() => $"1 + 0 * age + {Pick("0.5", "0.25")} * {Her}";
+
+    private string DrawBeyondRange() => $"age + {Her} * 1e-60 * 1e300 * {Pick("1e68", "1e68", "-1e68", "1e-200")}";
+
+    private string DrawColumn() => HasVariables ? Pick("age", "crea", "v", "v", "v") : Pick("age", "crea", "days");
 
     private string DrawLeaf() => Pick(DrawColumn(), Her, Pick("0", "1", "0.5", "NA", "1e-60", "1e-320", "1e38", "1e308"));
 
     private string DrawSpline() => $"ns({DrawColumn()}, "
-        + Pick("knots = c(50), Boundary.knots = c(20, 90))", "knots = c(2), Boundary.knots = c(1, 3))");
+        + Pick("knots = c(50), Boundary.knots = c(20, 90))", "knots = c(0.002), Boundary.knots = c(0.001, 0.003))");
 
     private string DrawComparison() => Choose(
         () => Her,

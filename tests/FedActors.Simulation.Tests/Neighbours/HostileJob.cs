@@ -12,7 +12,8 @@ internal sealed class HostileJob(Random random)
     public string Write(string analysis)
     {
         _draw.HasVariables = false;
-        var variables = $"v {{ is = \"{_draw.DrawBounded()}\", step = 1 }}, g.is = \"{_draw.DrawCategory()}\"";
+        var step = _draw.Pick("1", "0.001");
+        var variables = $"v {{ is = \"{_draw.DrawVariable()}\", step = {step} }}, g.is = \"{_draw.DrawCategory()}\"";
         _draw.HasVariables = true;
         return $$"""
             job {
@@ -33,7 +34,7 @@ internal sealed class HostileJob(Random random)
         var keys = analysis switch
         {
             "describe" => $"inputs = [v, crea, ward], {_draw.Pick("by = g", "by = died", "inputs = [v, g]")}",
-            "survival" => $"formula = \"{_draw.DrawSurvival()} ~ {DrawGroup()}\", times = [2, 500]",
+            "survival" => $"formula = \"{WriteCurves()}\", times = [2, 500]",
             "regression" => WriteRegression(),
             "validate" => _draw.Pick(
                 $"target = \"{_draw.DrawCondition()}\", prediction = \"plogis(v + {_draw.DrawNumber(depth: 2)})\"",
@@ -43,6 +44,9 @@ internal sealed class HostileJob(Random random)
         return $"{keys}, privacy.rows-per-patient = {_draw.Pick("1", "3", "50")}";
     }
 
+    // In the second form, one variable is both a number and a category.
+    private string WriteCurves() => _draw.Pick($"{_draw.DrawSurvival()} ~ {DrawGroup()}", "Surv(v, died) ~ v");
+
     private string DrawGroup() => _draw.Pick("1", "v", "v", "stage", _draw.DrawCategory());
 
     private string WriteRegression()
@@ -50,6 +54,7 @@ internal sealed class HostileJob(Random random)
         var terms = $"{_draw.DrawTerm()} + {_draw.DrawTerm()}{_draw.Pick("", "", $" + offset({_draw.DrawBounded()})")}";
         return _draw.Pick(
             $"family = binomial, formula = \"{_draw.DrawCondition()} ~ {terms}\"",
+            $"family = binomial, formula = \"died ~ {_draw.DrawTerm()}\"",
             $"family = binomial, formula = \"{_draw.DrawCondition()} ~ g\", effects = g",
             $"family = {_draw.Pick("gaussian", "poisson")}, formula = \"I({_draw.DrawBounded()}) ~ {terms}\"",
             $"family = piecewise-exponential, formula = \"{_draw.DrawSurvival()} ~ {terms}\", times = [2, 500]");

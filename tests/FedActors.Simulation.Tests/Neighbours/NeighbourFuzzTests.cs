@@ -37,7 +37,8 @@ public sealed class NeighbourFuzzTests
         for (var seed = 1; seed <= FixedSeeds; seed++)
             steps.UnionWith(await RunAsync(seed));
 
-        Assert.That(string.Join(", ", steps), Is.EqualTo("STEPS"), "The seeds must reach every kind of sum.");
+        string[] ends = ["describe count", "regression fit", "survival curves", "train evaluate", "validate evaluate"];
+        Assert.That(steps, Is.SupersetOf(ends), $"The jobs must reach their ends: {string.Join(", ", steps)}");
     }
 
     [Test]
