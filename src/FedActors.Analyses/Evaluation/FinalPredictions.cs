@@ -20,7 +20,9 @@ internal static class FinalPredictions
         return (patients, stop) =>
         {
             var tested = usesHeldOut ? patients.Test : patients.Train;
-            if (tested.Usable(job.Model.Preparation).Count == 0)
+            // With noise, a model that cannot predict must fail whether or not the job selects anybody.
+            var maySkip = usesHeldOut || !job.HasNoise;
+            if (maySkip && tested.Usable(job.Model.Preparation).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
             return GetAsync(patients, job, weights, stop);
         };

@@ -62,6 +62,9 @@ public sealed class TabularTrainer : IPatientGradients
         // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
         _averagesRows = job.Privacy.DerivesClip;
         var misfit = Misfit(job.Model, job.HasNoise);
+        // Before its charge, a job with noise has no rows. Public numbers stand in for them.
+        if (job.HasNoise && _records is not null)
+            misfit ??= CheckWidth(job.Model.Preparation, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
         _model = ModelCatalog.Create(job.Model);
@@ -120,9 +123,8 @@ public sealed class TabularTrainer : IPatientGradients
                 "A sum must decide the inputs before the first round.");
         if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
             return misfit;
-        if (IsTooWide(preparation))
-            return new Fault(AnalysisFaults.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
-                "job.inputs", "Use fewer inputs, or categories with fewer values.");
+        if (CheckWidth(preparation, _records.Table.Rows) is { } tooWide)
+            return tooWide;
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = _records.Usable(preparation, leftOut, onlyLearnable: true);
         // If this fails halfway, the tables belong to no job.
@@ -154,10 +156,15 @@ public sealed class TabularTrainer : IPatientGradients
     }
 
     // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
-    private bool IsTooWide(Preparation preparation) =>
-        BitOperations.RoundUpToPowerOf2((uint)_records!.Table.Rows)
-        * preparation.Inputs.Sum(one => (long)one.Inputs.Length)
-        > Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double)));
+    private static Fault? CheckWidth(Preparation preparation, long rows)
+    {
+        var width = preparation.Inputs.Sum(one => (long)one.Inputs.Length);
+        var numbers = BitOperations.RoundUpToPowerOf2((uint)rows) * width;
+        if (numbers <= Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double))))
+            return null;
+        return new Fault(AnalysisFaults.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
+            "job.inputs", "Use fewer inputs, or categories with fewer values.");
+    }
 
     /// <inheritdoc />
     public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)

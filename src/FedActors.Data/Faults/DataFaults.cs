@@ -62,7 +62,7 @@ public static class DataFaults
 
     /// <summary>The hospital's training program ended before it had a result. A second program had the same task and
     /// also failed. The hospital stays in the round with an update of zeros. Only the hospital's log shows this
-    /// error.</summary>
+    /// error. With noise for patients, the hospital sends no update.</summary>
     /// <remedy>Read the program's output in the file that the message names. The script's own error is at its
     /// end.</remedy>
     public static readonly FaultNumber TrainerFailed = new(4052, ExitCode.Failed);
@@ -94,7 +94,7 @@ public static class DataFaults
 
     /// <summary>The training program used more memory, or more processes and threads, than the hospital allows. The
     /// node ended it. If a second program fails too, the hospital stays in the round with an update of zeros. Only the
-    /// hospital's log shows this error.</summary>
+    /// hospital's log shows this error. With noise for patients, the hospital sends no update.</summary>
     /// <remedy>Let the script use smaller batches or fewer workers. Or raise <c>memory</c> or <c>processes</c> in the
     /// trainer's settings ([trainers.md](trainers.md#limits)). The new limit holds from the next job.</remedy>
     public static readonly FaultNumber TrainerOverLimit = new(4057, ExitCode.Failed);

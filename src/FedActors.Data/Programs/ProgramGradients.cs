@@ -9,7 +9,7 @@ internal delegate Task GradientTask(ReadOnlyMemory<int> patients, GradientReader
 /// <summary>A program's gradients for one sum. A task is slow to start, so each computes a batch of patients.</summary>
 internal sealed class ProgramGradients(int count, GradientTask compute) : IPatientVectors
 {
-    private const int MostNumbersInBatch = 1 << 24;
+    private const int MostNumbersInBatch = 1 << 25;
 
     private readonly Queue<double[]> _computed = [];
     private ReadOnlyMemory<int> _waiting;

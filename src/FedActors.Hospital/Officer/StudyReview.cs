@@ -301,7 +301,7 @@ public sealed record StudyReview(
         if (Book.Population?.Population.FindChange(ledger) is { } change)
             yield return $"{change}";
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
-        if (isUndecided && ledger.Spent.Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
+        if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
             yield return "The study's budget may be more than your policy has left. The policy's limit counts.";
     }
 

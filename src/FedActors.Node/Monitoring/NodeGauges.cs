@@ -81,7 +81,7 @@ internal sealed class NodeGauges(
         if (role.Privacy is not { Policy.Scope: var scope, Ledger: { } ledger })
             return;
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.spent", () => new Measurement<double>(
-            RoundUp(ledger.Ledger.Spent.Epsilon), Label("scope", scope)), null,
+            RoundUp(ledger.Ledger.SpentUnder(role.Privacy.Policy.Lifetime).Epsilon), Label("scope", scope)), null,
             "Privacy budget that all jobs together have spent, rounded up.");
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.limit",
             () => new Measurement<double>(role.Privacy.Policy.Lifetime.Epsilon, Label("scope", scope)), null,
