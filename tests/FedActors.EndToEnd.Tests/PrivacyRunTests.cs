@@ -123,9 +123,10 @@ public sealed class PrivacyRunTests
 
         static void Damage(string ledger)
         {
-            using var file = File.OpenWrite(ledger);
-            file.Position = 200;
-            file.WriteByte((byte)'x');
+            // A fixed value would sometimes be there already, because this byte belongs to a time.
+            var bytes = File.ReadAllBytes(ledger);
+            bytes[200] ^= 1;
+            File.WriteAllBytes(ledger, bytes);
         }
 
         // Reads the ledger even while it is open elsewhere.
