@@ -42,6 +42,7 @@ internal sealed class AllCommands
             MembersCommands.Create(terminal, json),
             PolicyCommands.Create(terminal, json),
             ReleaseCommands.Create(terminal, json),
+            new IncidentCommands(terminal, json).Create(),
             ResultCommands.Create(terminal, json),
             ConfigCommands.Config(terminal, json),
             ConfigCommands.Doctor(terminal, json),

@@ -20,11 +20,13 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private readonly Argument<string> _study = new("NAME") { Description = "The study's name." };
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
 
-    private readonly Option<string> _officer =
-        WithDefault("--officer", "NAME", "Your name, for the record. Default: your user name.", Environment.UserName);
+    private readonly Option<string> _officer = CreateOfficerOption();
 
     private readonly Option<bool> _accept = Switch("--accept-difference",
         "Take the snapshot even if it differs from an earlier one by only a few patients.");
+
+    public static Option<string> CreateOfficerOption() =>
+        WithDefault("--officer", "NAME", "Your name, for the record. Default: your user name.", Environment.UserName);
 
     public Command CreateApprove()
     {
@@ -157,6 +159,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
             : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+        terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
 
         static string NameResult(string job) => $"the result of {job}";
     }
@@ -299,7 +302,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     private void Note(string text) => terminal.Notes([text]);
 
-    private static string RequireText(ParseResult parsed, Option<string> option) =>
+    public static string RequireText(ParseResult parsed, Option<string> option) =>
         parsed.GetValue(option)?.Trim() is { Length: > 0 and <= 1000 } text ? text : throw new FaultException(new Fault(
             InputFaults.Usage, $"{option.Name} is empty or too long.", "command line", "Use 1 to 1,000 characters."));
 }

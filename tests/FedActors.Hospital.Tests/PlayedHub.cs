@@ -73,18 +73,23 @@ internal sealed class PlayedHub : IDisposable
     }
 
     /// <summary>Gives a hospital the policy <c>release = reviewed</c>. Returns its book.</summary>
-    public MemoryBook Review(int hospital)
+    public MemoryBook Review(int hospital) => Approve(hospital, MadeUpSite.Lenient with { ReviewsResults = true });
+
+    /// <summary>Gives a hospital a policy, and a book of studies in which the job is approved.</summary>
+    public MemoryBook Approve(int hospital, HospitalPolicy policy)
     {
+        var privacy = CreatePrivacy(policy);
         var book = new MemoryBook();
         var keys = MemberKey.List(Permit.Study.Plan, Study.Roster);
         book.Add(new StudyEvent.StudyReceived(default, Permit.Study, Ids[hospital]) { Keys = keys });
         book.Add(new StudyEvent.StudyApproved(default, Permit.Study.Plan.Name, "", Permit.Snapshot, 9) { Keys = keys });
         book.Add(new StudyEvent.JobReceived(default, Next.Job, Permit.Job));
         book.Add(new StudyEvent.JobDecided(default, Next.Job, "officer", IsApproved: true, ""));
+        book.Add(new StudyEvent.PopulationRecorded(default, Population.Identify(privacy.Ledger!.Ledger), "", ""));
         var site = this[hospital].Site;
         this[hospital].Site = site with
         {
-            Privacy = CreatePrivacy(MadeUpSite.Lenient with { ReviewsResults = true }),
+            Privacy = privacy,
             Studies = new SiteStudies(book, new StudyReader(Plans.OnlyTraining), TimeProvider.System),
         };
         return book;

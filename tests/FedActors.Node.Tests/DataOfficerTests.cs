@@ -8,6 +8,7 @@ using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
 using Microsoft.Extensions.Time.Testing;
@@ -56,6 +57,29 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That((review.Study.Approval!.Patients, review.Candidate!.OptedOut), Is.EqualTo((98, 2)));
         Assert.That(review.ListWarnings().Single(), Does.StartWith("1 of the 3 ids"));
+    }
+
+    [Test]
+    public void Only_an_approval_compares_the_patients_with_their_public_number()
+    {
+        Receive("noisy", plan => plan with { Budget = new PrivacyBudget(1, 1e-6) });
+        File.AppendAllText(In("node.conf"), $"node.hospital {{ {SmallFederation.PrivacySection} }}");
+        HoldoutKeyFile.Write(HoldoutKeyFile.BesideLedger(In("ward.ledger")), HoldoutKeyFile.Draw());
+
+        Declare(6);
+        Assert.That(FindRefusal(() => Officer.Approve("noisy")), Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
+        Declare(100);
+        Assert.That(Officer.Approve("noisy").NeedsDecision, Is.False);
+        Declare(6);
+        Assert.That(Officer.Glance("noisy").NeedsDecision, Is.True);
+        Assert.That(FindRefusal(() => Officer.Approve("noisy")), Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
+        Declare(7);
+        Assert.That(Officer.Approve("noisy").NeedsDecision, Is.False);
+        WritePatients(200);
+        Assert.That(FindRefusal(() => Officer.Renew("noisy")), Is.EqualTo(HospitalFaults.NominalPatientsFarOff));
+
+        void Declare(int patients) =>
+            File.WriteAllText(In("policy.conf"), $"policy {{ scope = ward, nominal-patients = {patients} }}");
     }
 
     [TestCase("0000111", "111")]

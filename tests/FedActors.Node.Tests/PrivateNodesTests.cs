@@ -1,11 +1,17 @@
+using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
 using FedActors.Analyses;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using Microsoft.Data.Sqlite;
 
@@ -79,6 +85,41 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
         ChangePolicy("madrid", "");
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
+    }
+
+    [Test]
+    public async Task An_incident_stops_all_jobs_with_noise_and_no_others_until_the_officer_has_acknowledged_it()
+    {
+        var hub = await StartHub($"privacy.spare = 2\n{Noise}");
+        await StartHospital("berlin", "without-noise = any-hospitals");
+        await StartHospital("madrid", "without-noise = any-hospitals");
+        _federation.WritePolicy("paris", "without-noise = any-hospitals");
+        var config = _federation.WriteHospital("paris", section: SmallFederation.PrivacySection);
+        await _federation.StartAsync(config, LoadWithoutMemory);
+        WaitForIncident(hub, "small");
+
+        await _federation.StopAsync("paris");
+        await _federation.StartAsync(config);
+        _federation.WriteJob("second", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+        await _federation.SubmitAsync("second");
+        WaitForIncident(hub, "second");
+        _federation.WriteJob("exact");
+        await _federation.SubmitAsync("exact");
+        Assert.That(() => _federation.ReadResult("exact"), Is.Not.Null.After(60_000, 50));
+
+        Assert.That(_federation.LedgerOf("paris").Grants.Select(grant => grant.Job), Is.EqualTo(["study.small"]));
+        var officer = new DataOfficer(HospitalNode.Read(config), "Dr. Ode", TimeProvider.System);
+        Assert.That(officer.Glance("study").ListWarnings(), Has.One.Contain(nameof(InsufficientMemoryException)));
+        officer.Acknowledge(1, "The server had too little memory.");
+        await EndOf(hub);
+        Assert.That(((string[])["small", "second"]).Select(_federation.ReadResult), Has.None.Null);
+
+        static LoadedTrainer LoadWithoutMemory(
+            ImmutableArray<DatasetPlan> datasets, HospitalPrograms programs, byte[] key, SnapshotFolder snapshots)
+        {
+            var data = new MadeUpData(new HospitalId("paris")) { OnRead = () => throw new InsufficientMemoryException() };
+            return HospitalTrainers.Load(datasets, programs, key, snapshots) with { Data = data };
+        }
     }
 
     [Test]
@@ -223,6 +264,10 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
     private static async Task<SchedulerProtocol.JobView> ViewJob(NodeHost hub) =>
         (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), Deadline)).Jobs.Single();
+
+    private static void WaitForIncident(NodeHost hub, string job) => Assert.That(
+        () => hub.Operators!.JobAsync(job, default).Result.Job.Reason ?? "",
+        Does.Match("paris.*incident").After(60_000, 50));
 
     private Task<NodeHost> StartHub(string keys)
     {

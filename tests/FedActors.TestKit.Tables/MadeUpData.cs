@@ -16,6 +16,9 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
 
     public ITrainer Trainer => this;
 
+    /// <summary>Runs when a job with noise reads the patients, outside any single patient's computation.</summary>
+    public Action OnRead { get; set; } = () => { };
+
     public int Patients => PatientsEach;
 
     public ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
@@ -40,8 +43,11 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
         return new(new TrainingResult(PatientsEach, Loss: 1));
     }
 
-    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
-        new PatientVectors(PatientsEach, (_, vector) => vector.Fill(1.0 / PatientsEach / vector.Length));
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights)
+    {
+        OnRead();
+        return new PatientVectors(PatientsEach, (_, vector) => vector.Fill(1.0 / PatientsEach / vector.Length));
+    }
 
     public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         throw new NotSupportedException("No simulated job evaluates.");

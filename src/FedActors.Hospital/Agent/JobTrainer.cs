@@ -34,6 +34,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         /// <summary>Whether the hospital has kept its vector from an earlier attempt. It is only recorded again.
         /// </summary>
         public bool HasVector { get; init; }
+
+        /// <summary>If the task is cancelled from this time on, it has missed the round's deadline.</summary>
+        public DateTimeOffset LateFrom { get; init; } = DateTimeOffset.MaxValue;
     }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
@@ -61,13 +64,14 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
     public sealed record Unfit(Train Task, Fault Fault) : Result(Task);
 
-    /// <summary>The release record takes no entry. No update may leave.</summary>
+    /// <summary>A record of the hospital takes no entry, or has an open incident. No update may leave.</summary>
     public sealed record NotRecorded(Train Task, Fault Fault) : Result(Task);
 
     /// <summary>The round ended before the training finished.</summary>
     public sealed record Cancelled(Train Task) : Result(Task);
 
-    /// <summary>An unexpected exception. No update may leave.</summary>
+    /// <summary>An unexpected exception. No update may leave. If a job with noise was reading patients, the book of
+    /// studies has an incident now.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
     public sealed record Failed(Train Task, string Reason) : Result(Task);
 
@@ -92,7 +96,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             return new Unfit(task, fault);
         }
         // A round that cannot be recorded must cost no privacy budget.
-        if (TryRecord(releases => releases.Check()) is { } unusable)
+        if (TryRecord(() => CheckRecords(task)) is { } unusable)
             return new NotRecorded(task, unusable);
         RoundPrivacy? privacy = null;
         if (task.Round.Step.Noise is not null)
@@ -122,6 +126,13 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
         var open = _job;
         _job = null;
         return open?.View.Data.CloseAsync() ?? ValueTask.CompletedTask;
+    }
+
+    private void CheckRecords(Train task)
+    {
+        site.Releases?.Check();
+        if (task.Round.Step.Noise is not null)
+            site.Readings?.Check();
     }
 
     // The policy may have changed while the task waited.
@@ -212,6 +223,9 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // The ledger is charged. Only now does a job with noise read its patients.
     private async ValueTask<Result> AnswerWithNoiseAsync(Train task, NoiseSource noise)
     {
+        ReadingWatch.Reading? reading = null;
+        if (TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.Stop)) is { } unusable)
+            return new NotRecorded(task, unusable);
         try
         {
             var patients = _job!.Patients ??= new DataView(_job.View.Data.ReadPatients());
@@ -220,10 +234,21 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
                 throw new IncidentException($"The patients could not be prepared: {fault.Code}");
             return await AnswerAsync(task, patients.Data, readiness, noise);
         }
+        // Nobody waits for this round, so nobody sees its failure.
+        catch (Exception) when (task.Stop.IsCancellationRequested)
+        {
+            return new Cancelled(task);
+        }
         // A sum without all of this hospital's patients would exceed its bound. The message can quote a patient.
         catch (Exception e)
         {
-            return new Failed(task, e is IncidentException ? e.Message : UnexpectedError.Locate(e));
+            var cause = e is IncidentException ? e.Message : UnexpectedError.Locate(e);
+            reading?.Fail(cause);
+            return new Failed(task, cause);
+        }
+        finally
+        {
+            reading?.Dispose();
         }
     }
 
@@ -249,7 +274,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
                 LogShortened(id, tensor);
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (noise is null || task.Stop.IsCancellationRequested)
         {
             UpdateBuffers.Return(update);
             return new Cancelled(task);
@@ -260,7 +285,7 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     // Every update passes here before it leaves the hospital. So the release record misses none.
     private Result Release(Train task, byte[]? update)
     {
-        if (TryRecord(releases => releases.Append(DescribeVector(task))) is { } fault)
+        if (TryRecord(() => site.Releases?.Append(DescribeVector(task))) is { } fault)
         {
             UpdateBuffers.Return(update ?? []);
             return new NotRecorded(task, fault);
@@ -274,12 +299,11 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     private ReleaseEntry DescribeVector(Train task) =>
         ReleaseEntry.DescribeVector(site.Hospital, task.Permit, task.Offer, task.Round);
 
-    private Fault? TryRecord(Action<IReleaseRecord> use)
+    private static Fault? TryRecord(Action record)
     {
         try
         {
-            if (site.Releases is { } releases)
-                use(releases);
+            record();
             return null;
         }
         catch (FaultException e)

@@ -38,6 +38,8 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
     private Turn? _turn;
     private RoundId? _newest;
     private RoundId? _lastUpdate;
+    private RoundId? _lastOffered;
+    private DateTimeOffset _offeredAt;
 
     private enum Phase { Checking, Ready, Training, Answered, Declined }
 
@@ -72,6 +74,11 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
     public void Receive(IRoundMessage message, Peer sender)
     {
         LastHeard = hospital.Now;
+        if (message is RoundProtocol.Offered && message.Id != _lastOffered)
+        {
+            _lastOffered = message.Id;
+            _offeredAt = hospital.Now;
+        }
         if (_waiting.Count < MostWaiting)
             Enqueue(message, sender);
     }
@@ -285,6 +292,8 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
         {
             AsksOnly = turn.MustAsk,
             HasVector = turn.HasVector,
+            // The hub's deadline began before the offer arrived. The margin is wide, because a job chooses it.
+            LateFrom = _offeredAt + turn.Round.Run.Job.Cohort.Deadline / 2,
         };
         hospital.Trainers.Add(turn.Task, turn.Sender);
     }

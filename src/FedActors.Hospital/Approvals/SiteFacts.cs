@@ -11,6 +11,9 @@ namespace FedActors.Hospital.Approvals;
 /// <param name="WithoutNoise">The hospital's rule for jobs without noise.</param>
 public sealed record SiteFacts(HospitalId Hospital, Roster Roster, WithoutNoise WithoutNoise, DateTimeOffset Now)
 {
+    /// <summary>The <see cref="NominalPatients"/> of a hospital without a policy. Any policy lowers it.</summary>
+    public const long NoPolicy = long.MaxValue;
+
     /// <summary>Why the policy file cannot be used; null if it can.</summary>
     public Fault? PolicyFault { get; init; }
 
@@ -23,6 +26,6 @@ public sealed record SiteFacts(HospitalId Hospital, Roster Roster, WithoutNoise 
     /// <summary>The ledger's last reconciliation; -1 if there is none, or no open ledger.</summary>
     public long LedgerReconciledAt { get; init; } = -1;
 
-    /// <summary>The most patients for whom the policy's public number keeps noise sound.</summary>
-    public long MostPatients { get; init; } = long.MaxValue;
+    /// <summary>The policy's public number of patients.</summary>
+    public long NominalPatients { get; init; } = NoPolicy;
 }

@@ -22,6 +22,9 @@ public sealed record StudyBook
     /// <summary>The last restore from a backup; null if there was none.</summary>
     public StudyEvent.Restored? Restore { get; private init; }
 
+    /// <summary>The failures of jobs with noise, in all studies.</summary>
+    public IncidentLog Incidents { get; private init; } = IncidentLog.Empty;
+
     /// <summary>In the order of their arrival.</summary>
     public IEnumerable<StudyEntry> Studies => ByName.Values.OrderBy(study => study.ReceivedAt);
 
@@ -72,6 +75,9 @@ public sealed record StudyBook
             Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
         StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job => Replace(job, job with { Begun = e }),
+        StudyEvent.ReadingFailed e => this with { Incidents = Incidents.Add(e) },
+        StudyEvent.IncidentAcknowledged e when Incidents.Find(e.Incident) is { } incident =>
+            this with { Incidents = Incidents.Acknowledge(incident, e) },
         // The ledger of other patients owes nothing to a backup.
         StudyEvent.PopulationRecorded e when Restore is not null && e.Officer.Length > 0 =>
             this with { Population = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },

@@ -121,6 +121,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public bool IsOutdated(JobEntry job) => job.Begun is { } begun
         && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
 
+    /// <summary>Whether the next approval must compare the patients with this public number, before jobs with noise
+    /// continue. The answer follows from public numbers alone.</summary>
+    public bool NeedsCount(long nominalPatients) => nominalPatients < Approval?.NominalPatients;
+
     /// <summary>Whether the job waits for the officer only because the study is restored.</summary>
     public bool NeedsNewApproval(JobEntry job) => IsRestored && job is { Decision: null, IsInBackup: false };
 

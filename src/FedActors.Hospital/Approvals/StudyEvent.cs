@@ -36,6 +36,11 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>Whether exploring waits for the next approval, because a renewal has changed the patients.
         /// </summary>
         public bool StopsExploring { get; init; }
+
+        /// <summary>The policy's public number of patients, with which the approval has compared the true one. Under a
+        /// smaller number, jobs with noise wait for the next approval. 0 if the study has no noise.</summary>
+        public long NominalPatients { get; init; }
+
         /// <summary>The warnings that the officer has accepted.</summary>
         public string Warnings { get; init; } = "";
 
@@ -86,6 +91,36 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <inheritdoc cref="JobStanding.Renewals"/>
         public long Renewals { get; init; }
     }
+
+    /// <summary>A job with noise has read patients, but has sent no sum. See <see cref="IncidentLog"/>.</summary>
+    /// <param name="Job">STUDY.JOB.</param>
+    /// <param name="Cause">The kind and place of an error; else empty. It contains no value of a patient.</param>
+    public sealed record ReadingFailed(DateTimeOffset At, string Job, int Round, ReadingFailure Kind, string Cause)
+        : StudyEvent(At)
+    {
+        public string GetStudy() => Job.Split('.', 2)[0];
+
+        /// <summary>The job's name without its study.</summary>
+        public string GetShortName() => Job.Split('.', 2)[1];
+
+        /// <summary>What has happened, in sentences.</summary>
+        public string Describe()
+        {
+            var reading = $"At {At:u}, job {Job} read patients for round {Round}";
+            return Kind switch
+            {
+                ReadingFailure.Crash => $"{reading}, and the node died.",
+                ReadingFailure.MissedDeadline => $"{reading}, and missed the deadline.",
+                _ => $"{reading}, and failed: {Cause.TrimEnd('.')}.",
+            };
+        }
+    }
+
+    /// <summary>The officer has seen an incident. If no other one is open, jobs with noise continue.</summary>
+    /// <param name="Incident">As <see cref="Approvals.Incident.Number"/>.</param>
+    /// <param name="Reason">What the officer has found. It stays at the hospital.</param>
+    public sealed record IncidentAcknowledged(DateTimeOffset At, int Incident, string Officer, string Reason)
+        : StudyEvent(At);
 
     /// <summary>The rows are deleted, and the record of releases says so.</summary>
     public sealed record SnapshotDeleted(DateTimeOffset At, string Study, Digest Snapshot) : StudyEvent(At);

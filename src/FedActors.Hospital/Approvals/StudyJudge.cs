@@ -196,10 +196,13 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         if (site.Population is not null && site.Population != book.Population?.Population)
             return Wait(job, HospitalFaults.PopulationChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
-        if (study.Approval!.Patients > site.MostPatients)
-            return Wait(
-                job, HospitalFaults.NominalPatientsFarOff,
-                "This hospital must correct nominal-patients in its policy.");
+        // All jobs get the same words. The cause stays at the hospital.
+        if (!book.Incidents.Open.IsEmpty)
+            return Wait(job, HospitalFaults.IncidentOpen,
+                "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
+        if (study.NeedsCount(site.NominalPatients))
+            return Wait(job, HospitalFaults.NominalPatientsFarOff,
+                "This hospital has changed its policy's nominal-patients. Its data officer must approve the study again.");
         return null;
     }
 

@@ -47,6 +47,11 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         routes.MapGet("/datasets", ShowDatasetsAsync);
         routes.MapGet("/budget", ShowBudget);
         routes.MapGet("/health", ShowHealthAsync);
+        routes.MapPost("/incidents/{number:int}/acknowledge", (Visit visit, int number) =>
+        {
+            UseFirstFile(visit).Acknowledge(number, visit.ReadReason());
+            return visit.GoTo("");
+        });
         var study = routes.MapGroup("/studies/{study}");
         study.MapGet("", ShowStudy);
         study.MapGet("/approval", (Visit visit, string study) =>
@@ -141,9 +146,13 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     private SnapshotStore Snapshots => new(HospitalPatients.LocateSnapshots(Started));
 
-    private IResult ShowInbox(Visit visit) => visit.Show<InboxPage>(
-        "Inbox",
-        new InboxPage.Model(UseFirstFile(visit).ListStudies(), _results.Holds, HasFindings, HasRejection));
+    private IResult ShowInbox(Visit visit)
+    {
+        var officer = UseFirstFile(visit);
+        var model = new InboxPage.Model(
+            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasFindings, HasRejection);
+        return visit.Show<InboxPage>("Inbox", model);
+    }
 
     // The page of releases explains a record that cannot be read.
     private bool HasRejection(string job)

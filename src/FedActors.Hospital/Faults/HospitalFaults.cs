@@ -70,11 +70,20 @@ public static class HospitalFaults
     public static readonly FaultNumber PolicyUnusable = new(6062, ExitCode.BadInput);
 
     /// <summary><c>nominal-patients</c> in the hospital's policy is more than 16 times too large or too small for its
-    /// data. If it is too small, rounding is not accounted for. If it is too large, the noise hides the result. With
-    /// far too small a number, jobs with noise wait. The hub learns only that the number must be corrected.</summary>
+    /// data. If it is too large, the noise hides the result, and the data officer gets a warning. If it is too small,
+    /// rounding is not accounted for, so no study with noise can be approved. If the number is lowered after an
+    /// approval, the study's jobs with noise wait for another one. The hub never learns the true number.</summary>
     /// <remedy>Write a rounded number in <c>nominal-patients</c> that is closer to the real one. This number is
-    /// public.</remedy>
+    /// public. Then approve the study.</remedy>
     public static readonly FaultNumber NominalPatientsFarOff = new(6090, ExitCode.Refused);
+
+    /// <summary>An incident has stopped all jobs with noise at a hospital. A job with noise has failed while it read
+    /// patients, or a study has had its third crash or missed deadline in that time. One patient's rows can cause such
+    /// a failure, and epsilon does not cover it. Jobs without noise continue. A restart changes nothing.</summary>
+    /// <remedy>As a researcher, ask the hospital's data officer. The job continues by itself afterwards. As the
+    /// officer, read the console's inbox, or run <c>fedactors incidents list</c>. If you cannot explain the failure,
+    /// refuse the job or withdraw from its study. Then run <c>fedactors incidents acknowledge</c>.</remedy>
+    public static readonly FaultNumber IncidentOpen = new(6091, ExitCode.Refused);
 
     /// <summary>Another process is using the node's data folder.</summary>
     /// <remedy>Give each node its own folder, or stop the other process.</remedy>

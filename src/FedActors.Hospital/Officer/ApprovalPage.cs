@@ -174,7 +174,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         try
         {
-            return review.ReadPolicy();
+            return review.Node.ReadPolicy();
         }
         catch (FaultException)
         {

@@ -67,8 +67,7 @@ public sealed class DataOfficer
     public ImmutableArray<StudyReview> ListStudies()
     {
         var book = _book.ReadOrThrow();
-        var roster = ReadRoster();
-        return [.. book.Studies.Select(study => Describe(book, study, roster))];
+        return Describe(book, book.Studies);
     }
 
     /// <summary>One study, without a look at the dataset.</summary>
@@ -76,7 +75,7 @@ public sealed class DataOfficer
     public StudyReview Glance(string name)
     {
         var book = _book.ReadOrThrow();
-        return Describe(book, Find(book, name), ReadRoster());
+        return Describe(book, [Find(book, name)])[0];
     }
 
     /// <summary>Everything about one study. If an approval would take a snapshot, this runs the dataset's query.
@@ -106,7 +105,8 @@ public sealed class DataOfficer
     /// patients.</param>
     /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
     /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
-    /// FA-8121: the officer has not seen a new key. FA-20nn: the dataset gives no snapshot.</exception>
+    /// FA-8121: the officer has not seen a new key. FA-6090: the policy declares far too few patients. FA-20nn: the
+    /// dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
         var review = Glance(name);
@@ -129,6 +129,7 @@ public sealed class DataOfficer
                 Officer = _officer,
                 Version = plan.Version,
                 StopsExploring = false,
+                NominalPatients = CheckPatients(plan, review.Study.Approval.Patients),
                 Warnings = "",
                 Keys = keys,
                 UnknownJobs = ListUnshownJobs(review.Study, review.Asked),
@@ -215,6 +216,24 @@ public sealed class DataOfficer
         _book.Write(_ => new StudyEvent.PopulationRecorded(Now, population, _officer, reason));
         HospitalPatients.ForgetKey(_node);
         return population;
+    }
+
+    /// <summary>The failures of jobs with noise, in all studies.</summary>
+    public IncidentLog ListIncidents() => _book.ReadOrThrow().Incidents;
+
+    /// <summary>Records that the officer has seen an incident. A second call changes nothing.</summary>
+    /// <param name="reason">What the officer has found. It stays at the hospital.</param>
+    /// <returns>The incidents as they are now.</returns>
+    /// <exception cref="FaultException">FA-8114: there is no such incident.</exception>
+    public IncidentLog Acknowledge(int number, string reason)
+    {
+        if (ListIncidents().Find(number) is null)
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
+                $"This hospital has no incident {number}.", _node.File, "'incidents list' shows the numbers."));
+        _book.Write(book => book.Incidents.Find(number)!.Acknowledgement is null
+            ? new StudyEvent.IncidentAcknowledged(Now, number, _officer, reason)
+            : null);
+        return ListIncidents();
     }
 
     /// <summary>Reads the date for <see cref="Close"/>.</summary>
@@ -318,6 +337,7 @@ public sealed class DataOfficer
                 $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
                 "Check the data, or wait until more patients differ. If you accept the risk, "
                     + "repeat the command with --accept-difference."));
+        var nominal = CheckPatients(plan, candidate.Snapshot.Patients);
         using var draft = Write(candidate.Snapshot);
         var approval = new StudyEvent.StudyApproved(Now, name, _officer, draft.Hash, candidate.Snapshot.Patients)
         {
@@ -325,6 +345,7 @@ public sealed class DataOfficer
             Number = Math.Max(1, study.Snapshot.Number + (candidate.IsRenewal ? 1 : 0)),
             // The same job on other patients reveals the difference.
             StopsExploring = isRenewal && (candidate.IsRenewal || study.Approval!.StopsExploring),
+            NominalPatients = nominal,
             Warnings = string.Join(' ', candidate.Warnings),
             OptOuts = candidate.OptOuts.Hash,
             Keys = keys,
@@ -360,8 +381,38 @@ public sealed class DataOfficer
         }
     }
 
-    private StudyReview Describe(StudyBook book, StudyEntry study, Roster? roster) =>
-        new(_node, Reader, book, study, Now) { Roster = roster };
+    private ImmutableArray<StudyReview> Describe(StudyBook book, IEnumerable<StudyEntry> studies)
+    {
+        var roster = ReadRoster();
+        var nominal = ReadNominalPatients();
+        return [.. studies.Select(
+            study => new StudyReview(_node, Reader, book, study, Now) { Roster = roster, NominalPatients = nominal })];
+    }
+
+    // A faulty policy must not hide the page with the withdrawal. That page names the fault.
+    private long ReadNominalPatients()
+    {
+        try
+        {
+            return _node.ReadPolicy()?.NominalPatients ?? SiteFacts.NoPolicy;
+        }
+        catch (FaultException)
+        {
+            return SiteFacts.NoPolicy;
+        }
+    }
+
+    // Only an approval compares the true number of patients with the public one. A job's refusal would reveal it.
+    private long CheckPatients(StudyPlan plan, int patients)
+    {
+        if (plan.Budget is null)
+            return 0;
+        if (_node.ReadPolicy() is not { } policy)
+            return SiteFacts.NoPolicy;
+        if (policy.Understates(patients) is { } fault)
+            throw new FaultException(fault with { Where = $"{_node.Settings.Privacy!.Policy}: {fault.Where}" });
+        return policy.NominalPatients;
+    }
 
     // A damaged members file must not hide the page with the withdrawal. An approval then accepts no new key.
     private Roster? ReadRoster()

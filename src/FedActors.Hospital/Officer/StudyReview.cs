@@ -35,6 +35,9 @@ public sealed record StudyReview(
     /// <summary>Null if the members file cannot be read.</summary>
     public Roster? Roster { get; init; }
 
+    /// <inheritdoc cref="SiteFacts.NominalPatients"/>
+    public long NominalPatients { get; init; } = SiteFacts.NoPolicy;
+
     public StudyPlan Plan => Study.Plan;
 
     /// <summary>The version of an approved study that waits for the officer; null if none does.</summary>
@@ -44,7 +47,14 @@ public sealed record StudyReview(
     public SignedStudy Asked => Amendment ?? Study.Signed;
 
     /// <summary>Whether the study or an amendment waits for the officer.</summary>
-    public bool NeedsDecision => Verdict == Verdict.Pending || Amendment is not null;
+    public bool NeedsDecision => Verdict == Verdict.Pending || Amendment is not null || NeedsCount;
+
+    /// <summary>Whether the jobs with noise wait for an approval, because the policy declares fewer patients now.
+    /// </summary>
+    public bool NeedsCount => HasApproval && Study.NeedsCount(NominalPatients);
+
+    /// <summary>The incidents that this study's jobs have caused, oldest first.</summary>
+    public IEnumerable<Incident> Incidents => Book.Incidents.All.Where(incident => incident.Study == Plan.Name);
 
     /// <summary>Whether an approval would change something.</summary>
     public bool MayApprove =>
@@ -184,10 +194,6 @@ public sealed record StudyReview(
         return JsonSerializer.Serialize(parts, StudyJson.Options);
     }
 
-    /// <summary>The policy as it is now; null if the hospital has none.</summary>
-    /// <exception cref="FaultException">The policy file has faults.</exception>
-    public HospitalPolicy? ReadPolicy() => Node.Settings.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
-
     /// <summary>What all jobs with noise have spent at this hospital; null if there is no readable ledger.</summary>
     public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
 
@@ -195,6 +201,7 @@ public sealed record StudyReview(
     public IEnumerable<string> ListWarnings()
     {
         var warnings = WarnOfRows().ToList();
+        warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
         if (Verdict != Verdict.Ended)
@@ -209,7 +216,7 @@ public sealed record StudyReview(
             warnings.AddRange(CheckSnapshot(Study.Approval!));
         try
         {
-            var policy = ReadPolicy();
+            var policy = Node.ReadPolicy();
             foreach (var job in Planned.Concat(Waiting.Select(Read)))
             {
                 var name = job.Job.ShortName;
@@ -294,7 +301,11 @@ public sealed record StudyReview(
 
     private IEnumerable<string> CheckBudget(PrivacyBudget budget, HospitalPolicy policy)
     {
-        if (Candidate is not null && policy.Misjudges(Candidate.Snapshot.Patients) is { } misjudged)
+        if (NeedsCount)
+            yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
+                + "jobs with noise wait until you approve it again.";
+        if ((Candidate?.Snapshot.Patients ?? Study.Approval?.Patients) is { } patients
+            && policy.Misjudges(patients) is { } misjudged)
             yield return $"{misjudged}";
         if (ReadLedger() is not { } ledger)
             yield break;

@@ -64,8 +64,8 @@ public sealed record HospitalPolicy(
 
     /// <summary>
     /// The public number of patients may differ from the true number by at most this factor. If it is smaller,
-    /// the privacy bound does not cover rounding errors, so jobs with noise wait. If it is larger, the noise drowns the
-    /// patients, and the officer gets a warning.
+    /// the privacy bound does not cover rounding errors, so no study with noise is approved. If it is larger, the
+    /// noise drowns the patients, and the officer gets a warning.
     /// </summary>
     public const int MostPatientsPerNominal = StepNoise.MostPatientsPerNominal;
 
@@ -74,13 +74,25 @@ public sealed record HospitalPolicy(
     /// patients, so it is shown only at the hospital and never sent.
     /// </summary>
     /// <param name="patients">The true number of patients that the hospital trains on.</param>
-    public Fault? Misjudges(long patients) =>
-        patients > MostPatientsPerNominal * NominalPatients || NominalPatients > MostPatientsPerNominal * patients
-            ? new Fault(HospitalFaults.NominalPatientsFarOff,
-                $"nominal-patients = {NominalPatients} is more than {MostPatientsPerNominal} times off the patients "
-                    + "that the data holds.",
-                "nominal-patients", "Write a rounded figure that is nearer to the truth: it is public.")
-            : null;
+    public Fault? Misjudges(long patients)
+    {
+        if (NominalPatients <= MostPatientsPerNominal * patients)
+            return Understates(patients);
+        return DescribeMisjudgement(patients, "The noise will hide this hospital's patients completely.");
+    }
+
+    /// <summary>As <see cref="Misjudges"/>, but only if the public number is too small.</summary>
+    public Fault? Understates(long patients)
+    {
+        if (patients <= MostPatientsPerNominal * NominalPatients)
+            return null;
+        return DescribeMisjudgement(patients, "No study with noise can be approved.");
+    }
+
+    private Fault DescribeMisjudgement(long patients, string consequence) => new(HospitalFaults.NominalPatientsFarOff,
+        $"The policy says nominal-patients = {NominalPatients}, but the data have {patients:#,0} patients. These "
+            + $"numbers differ by a factor of more than {MostPatientsPerNominal}. {consequence}",
+        "nominal-patients", "Write a rounded number that is nearer to the truth. It is public.");
 
     /// <summary>The contradictions in the policy. Each fault names a key of the policy.</summary>
     public IEnumerable<Fault> Faults()

@@ -8,7 +8,7 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Records;
 
 /// <summary>
-/// A hospital's files of its jobs: <c>jobs/STUDY.JOB.keys</c>, <c>.state</c>, <c>.result</c> and <c>.model</c>. A file
+/// A hospital's files of its jobs: <c>jobs/STUDY.JOB.keys</c>, and one for each other <see cref="KeptFile"/>. A file
 /// is a list of parts, each after its length in four bytes. Only the node's user can read them.
 /// </summary>
 /// <param name="folder">Created with the first file.</param>

@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Releases;
@@ -90,7 +91,7 @@ public sealed record HospitalSite(
             PolicyFault = Privacy.PolicyFault,
             Population = Privacy.Ledger is { Ledger: var ledger } ? Population.Identify(ledger) : null,
             LedgerReconciledAt = Privacy.Ledger?.Ledger.ReconciledAt ?? -1,
-            MostPatients = HospitalPolicy.MostPatientsPerNominal * Privacy.Policy.NominalPatients,
+            NominalPatients = Privacy.Policy.NominalPatients,
         };
     }
 
@@ -103,6 +104,9 @@ public sealed record HospitalSite(
 
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
     public IReleaseRecord? Releases { get; init; }
+
+    /// <summary>Records the failures of jobs with noise. Null in a simulation, which has no officer.</summary>
+    public ReadingWatch? Readings { get; init; }
 
     /// <summary>Gets the name of a job and its outcome, unless the hospital disputes it. It never throws.</summary>
     public Action<string, JobOutcome> KeepResult { get; init; } = (_, _) => { };

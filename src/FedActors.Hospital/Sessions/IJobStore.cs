@@ -18,6 +18,9 @@ public enum KeptFile
 
     /// <summary>The weights of that result.</summary>
     Model = 4,
+
+    /// <summary>A marker that exists while a job with noise reads patients. It shows a crash.</summary>
+    Reading = 5,
 }
 
 /// <summary>A hospital's files of its jobs. A file is a list of byte strings. Thread-safe. Each call may wait for the

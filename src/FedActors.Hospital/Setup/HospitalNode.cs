@@ -1,5 +1,6 @@
 using FedActors.Analyses;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 
@@ -27,6 +28,10 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
         var settings = HospitalSection.Read(node.Section("hospital"));
         return faults.Count == 0 ? new HospitalNode(path, data, identity, settings) : throw new FaultException(faults);
     }
+
+    /// <summary>The policy as it is now; null if the hospital has none.</summary>
+    /// <exception cref="FaultException">The policy file has faults.</exception>
+    public HospitalPolicy? ReadPolicy() => Settings.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
 
     /// <summary>The fault for a hub's node file where a hospital's is needed.</summary>
     public static FaultException RefuseHub(string file) => new(new Fault(HospitalFaults.SettingOfAnotherRole,

@@ -29,6 +29,7 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         var book = hospital.Book.Read();
         if (book.Damage is { } damage)
             faults.Add(damage);
+        faults.AddRange(book.Incidents.Open.Select(incident => incident.ToFault()));
         if (hospital.Privacy?.Ledger is { Ledger: var ledger }
             && book.Population?.Population.FindChange(ledger) is { } change)
             faults.Add(change);

@@ -3,15 +3,16 @@ using FedActors.Node.Configuration;
 
 namespace FedActors.Node.Monitoring;
 
-/// <summary>The studies and the jobs that wait for a hospital's data officer.</summary>
+/// <summary>The studies, jobs and incidents that wait for a hospital's data officer.</summary>
 internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INeeds
 {
     private const string Study = "study-approval";
     private const string Job = "job-approval";
+    private const string Incident = "incident";
 
     private readonly DataOfficer _officer = new(node.AsHospital(), officer: "", clock);
 
-    public IReadOnlyList<string> Kinds => [Study, Job];
+    public IReadOnlyList<string> Kinds => [Study, Job, Incident];
 
     public Task<IReadOnlyList<Need>> ListAsync(CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<Need>>([.. _officer.ListStudies().SelectMany(List)]);
@@ -31,5 +32,8 @@ internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INee
         foreach (var job in review.Held)
             yield return new Need(Job, job.Name, job.Held!.At,
                 $"The result of job {job.Name} waits for the data officer. {advice}");
+        foreach (var incident in review.Incidents.Where(incident => incident.Acknowledgement is null))
+            yield return new Need(Incident, name, incident.At,
+                $"All jobs with noise have stopped until the data officer has seen incident {incident.Number}. {advice}");
     }
 }

@@ -21,6 +21,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Actors;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
@@ -41,6 +42,7 @@ internal sealed class HospitalRole : IRole
     // The trainers share the actors' log, so that their lines stay in order.
     private ILoggingAdapter _log = NoLogger.Instance;
     private PolicyWatch? _policy;
+    private ReadingWatch? _readings;
     private IHubClient? _hub;
     private MembershipClient? _membership;
 
@@ -125,6 +127,7 @@ internal sealed class HospitalRole : IRole
 
     public async ValueTask DisposeAsync()
     {
+        _readings?.Close();
         _hub?.Dispose();
         _membership?.Dispose();
         await _patients.Loaded.Data.DisposeAsync();
@@ -138,6 +141,9 @@ internal sealed class HospitalRole : IRole
         {
             Newest = () => _identity.Roster,
         };
+        var store = new JobFolder(Path.Combine(_plan.Data, JobFolder.Name));
+        _readings = new ReadingWatch(Book, store, _clock, line => MachineHost.Write(_log, line));
+        _readings.Start();
         var site = new HospitalSite(Id, _patients.Loaded.Data, security, _plan.Analyses.Create)
         {
             Privacy = Privacy,
@@ -150,7 +156,8 @@ internal sealed class HospitalRole : IRole
             },
             AllowsStart = start =>
                 Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
-            Store = new JobFolder(Path.Combine(_plan.Data, JobFolder.Name)),
+            Store = store,
+            Readings = _readings,
             Updates = _hospital.Limits,
             ProgramsAtOnce = _hospital.ProgramsAtOnce,
             Releases = OpenReleases(),

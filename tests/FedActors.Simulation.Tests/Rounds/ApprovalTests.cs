@@ -478,16 +478,17 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(_book.Events, Has.Count.EqualTo(17));
     }
 
-    [TestCase(24, Verdict.Approved)]
-    [TestCase(23, Verdict.Pending)]
-    public void A_job_with_noise_waits_if_the_public_number_of_patients_is_far_too_small(int most, Verdict expected)
+    [Test]
+    public void Only_public_numbers_of_patients_decide_whether_a_job_with_noise_waits(
+        [Values(1, 1_000_000)] int patients, [Values(19, 20, 21)] int nominal)
     {
         Approve();
+        _book.Add(_book.Read().FindStudy("trial")!.Approval! with { Patients = patients, NominalPatients = 20 });
         var job = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
 
-        var judge = new StudyJudge(_reader, _book.Read(), Site.GatherFacts() with { MostPatients = most });
+        var judge = new StudyJudge(_reader, _book.Read(), Site.GatherFacts() with { NominalPatients = nominal });
 
-        Assert.That(judge.Judge(job).Verdict, Is.EqualTo(expected));
+        Assert.That(judge.Judge(job).Verdict, Is.EqualTo(nominal < 20 ? Verdict.Pending : Verdict.Approved));
     }
 
     private static CompiledJob Write(string name, string keys) => Compile(SmallFederation.JobText(name, keys));

@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>A failure that the hub can see, and that one patient's rows may have caused. Epsilon does not cover it. So
+/// the hospital stops all its jobs with noise until its data officer has acknowledged it.</summary>
+/// <param name="Number">Counts the hospital's incidents, from 1.</param>
+/// <param name="Failures">One error, or the crashes and missed deadlines of one study. Oldest first.</param>
+public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed> Failures)
+{
+    /// <summary>Why an officer should look closely.</summary>
+    public const string Risk = "One patient's rows can cause such a failure, and the researchers have seen that this "
+        + "hospital stopped. A job can be written to learn about a patient in this way. If you cannot explain the "
+        + "failure, refuse the job or withdraw from its study before you let jobs with noise continue.";
+
+    /// <summary>Null while the incident stops the jobs with noise.</summary>
+    public StudyEvent.IncidentAcknowledged? Acknowledgement { get; init; }
+
+    public DateTimeOffset At => Failures[^1].At;
+
+    public string Study => Failures[^1].GetStudy();
+
+    /// <summary>What has happened, in sentences. They stay at the hospital.</summary>
+    public string Describe()
+    {
+        var failures = string.Join(' ', Failures.Select(failure => failure.Describe()));
+        if (Failures.Count == 1)
+            return failures;
+        return $"Study {Study} was interrupted {Failures.Count} times while it read patients. {failures}";
+    }
+
+    /// <summary>As <see cref="Describe"/>, with the number and the officer's answer.</summary>
+    public string Summarise()
+    {
+        var text = $"Incident {Number}: {Describe()}";
+        if (Acknowledgement is not { } seen)
+            return $"{text} It stops all jobs with noise until you acknowledge it.";
+        return $"{text} {seen.Officer} acknowledged it at {seen.At:u}: {seen.Reason}";
+    }
+
+    /// <summary>For the hospital's own log and health checks.</summary>
+    public Fault ToFault() => new(HospitalFaults.IncidentOpen,
+        $"Incident {Number} has stopped all jobs with noise at this hospital. {Describe()}", "",
+        "Tell the data officer. The console's inbox and 'fedactors incidents list' say how to continue.");
+}

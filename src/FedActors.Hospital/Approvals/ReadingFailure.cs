@@ -1,0 +1,14 @@
+namespace FedActors.Hospital.Approvals;
+
+/// <summary>Why a job with noise has read patients, but has sent no sum.</summary>
+public enum ReadingFailure
+{
+    /// <summary>Something has failed outside a single patient's own computation.</summary>
+    Error = 1,
+
+    /// <summary>The node has died.</summary>
+    Crash = 2,
+
+    /// <summary>The round has ended without this hospital.</summary>
+    MissedDeadline = 3,
+}
