@@ -12,6 +12,7 @@ using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using Microsoft.Data.Sqlite;
 
@@ -136,6 +137,27 @@ public sealed class PrivateNodesTests : IAsyncDisposable
 
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
         Assert.That(Recorded("attempt-failed/1"), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_large_hospital_declines_a_small_weight_cap_for_free_and_trains_with_the_advised_one()
+    {
+        var hub = await StartHub($"patients = 0\n{Noise}");
+        await StartHospital("berlin", "");
+        await StartHospital("madrid", "");
+        _federation.WritePolicy("paris", "nominal-patients = 20000, delta-lifetime = 5e-6", hasLedger: false);
+        // The ledger is older than the policy's delta.
+        PrivacyLedgerFile.Create(_federation.LedgerFile("paris"), "ward",
+            CompositionRule.For(new PrivacyBudget(4, 1e-5)), isFlushed: false, DateTimeOffset.UnixEpoch).Dispose();
+        await _federation.StartHospital("paris", SmallFederation.PrivacySection);
+
+        var declined = await EndOf(hub);
+
+        Assert.That(declined.Reason, Does.Contain("20000").And.Contain("ring-bits = 64, weight-cap = N"));
+        Assert.That(SmallFederation.Hospitals.SelectMany(one => _federation.LedgerOf(one).Grants), Is.Empty);
+        _federation.WriteJob("roomy", $"secure-aggregation {{ ring-bits = 64, weight-cap = 20000 }}\n{Noise}");
+        await _federation.SubmitAsync("roomy");
+        Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
     }
 
     [TestCase(0, 36)]

@@ -86,6 +86,10 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>The noise that most rounds have; null for a job without noise.</summary>
     public StepNoise? MainNoise => Noise.MaxBy(noise => noise.Rounds);
 
+    /// <summary>The largest public number of patients at one hospital that all sums with noise allow; null without
+    /// noise.</summary>
+    public int? NoiseWeightCap => Noise.Min(noise => (int?)noise.WeightCap);
+
     /// <summary>What the privacy guarantee relies on although no node can enforce it, in sentences.</summary>
     public ImmutableArray<string> Trusted { get; init; } = [];
 

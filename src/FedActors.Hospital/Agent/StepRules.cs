@@ -22,10 +22,11 @@ public static class StepRules
             return Objection.Of(refusal);
         if (CheckRemaining(round, site) is { } tooFew)
             return Objection.Of(DropReason.PrivacyRefused, tooFew.Number, $"{tooFew.What} {tooFew.Fix}");
-        var cap = round.Step.WeightCap;
+        // The first round pays for the whole job. So it is refused if a later one would be.
+        var cap = round.Run.Limits.NoiseWeightCap ?? round.Step.WeightCap;
         if (policy is not null && PolicyRules.CheckWeight(policy, cap).Refusal is not null)
             return Objection.Of(DropReason.WeightAboveCap, InputFaults.ValueOutOfRange,
-                $"Its nominal-patients are more than job.secure-aggregation.weight-cap = {cap} allows.");
+                $"Its nominal-patients = {policy.NominalPatients} are more than the job's weight-cap = {cap} allows.");
         if (round.Step.FindFault() is { } fault)
             return Objection.Of(DropReason.Refused, fault.Number, fault.What);
         return null;

@@ -60,7 +60,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     private int? FindWeightCap()
     {
         if (job.Job.HasNoise)
-            return job.Limits.Noise.Min(noise => noise.WeightCap);
+            return job.Limits.NoiseWeightCap;
         return job.Limits.CanHoldRows ? job.Job.Settings.SecureAggregation.WeightCap : null;
     }
 

@@ -331,6 +331,8 @@ public sealed record StudyReview(
             yield return "This hospital has no policy file that allows it.";
         if (policy is null)
             yield break;
+        if (PolicyRules.CheckWeight(policy, job.Limits.NoiseWeightCap).Refusal is { } capped)
+            yield return $"{capped}";
         foreach (var rule in PolicyRules.Check(policy, job.Run, Asked.Plan.Hospitals.Length))
         {
             // The job's first sum counts the patients. Only then can these rules be checked.

@@ -83,6 +83,8 @@ public static class JobEnd
                 + "hospitals. When they have changed the policy, submit the same file again. "
                 + "If a limit is the cause, ask for less in a job of another name.",
             DropReason.NotApproved => Consent.WithoutThem,
+            DropReason.WeightAboveCap => "Submit the job under another name, with secure-aggregation { ring-bits = 64, "
+                + "weight-cap = N }. N is at least the nominal-patients of the largest hospital.",
             DropReason.CannotCatchUp => "See FA-5029 in docs/errors.md.",
             _ => $"{Again} A corrected job file needs another job.name.",
         };

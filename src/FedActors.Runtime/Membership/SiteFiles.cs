@@ -90,7 +90,7 @@ public sealed class SiteFiles(string folder)
           training-without-noise = refuse
 
           # CHECK: studies with noise are possible. Set nominal-patients to a public, rounded number of your patients,
-          # and check the budget.
+          # and check the budget. Above 10000, also set delta-lifetime to at most 0.1 / nominal-patients.
           modes = [patient-local, patient-distributed]
           nominal-patients = 1000
           epsilon-lifetime = 4
