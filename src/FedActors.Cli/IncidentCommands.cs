@@ -2,6 +2,7 @@ using System.CommandLine;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Studies;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -62,11 +63,15 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             incident.Number,
             incident.Study,
             IsOpen = incident.Acknowledgement is null,
-            incident.Failures,
+            Failures = incident.Failures.ConvertAll(ToDocument),
             incident.Acknowledgement,
         });
-        terminal.Answer(parsed.GetValue(json), new { Incidents = incidents.ToList(), log.Interruptions }, text);
+        var document = new { Incidents = incidents.ToList(), Interruptions = log.Interruptions.ConvertAll(ToDocument) };
+        terminal.Answer(parsed.GetValue(json), document, text);
     }
+
+    private static object ToDocument(StudyEvent.ReadingFailed failure) =>
+        new { failure.At, failure.Job, failure.Round, Kind = EnumText.Of(failure.Kind), failure.Cause };
 
     private static string Describe(IncidentLog log, string config)
     {

@@ -188,21 +188,25 @@ internal static class LedgerCommands
         new() { ["epsilon"] = budget.Epsilon, ["delta"] = budget.Delta };
 
     // Under Renyi composition all jobs share one delta, so no job uses it up.
-    private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap) => new(
-        Math.Max(0, cap.Epsilon - ledger.SpentUnder(cap).Epsilon),
-        ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - ledger.SpentUnder(cap).Delta) : cap.Delta);
+    private static PrivacyBudget Left(PrivacyLedger ledger, PrivacyBudget cap)
+    {
+        var spent = ledger.SpentUnder(cap);
+        var delta = ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - spent.Delta) : cap.Delta;
+        return new PrivacyBudget(Math.Max(0, cap.Epsilon - spent.Epsilon), delta);
+    }
 
     private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isOfLedger)
     {
         void Line(string name, string value) => output.WriteLine($"{name,-14}{value}");
         Line("scope", ledger.Scope);
-        Line("spent", $"{ledger.SpentUnder(cap)}");
+        var spent = ledger.SpentUnder(cap);
+        Line("spent", $"{spent}");
         var capOf = "set by the policy";
         if (isOfLedger)
             capOf = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
         Line("cap", $"{cap}, {capOf}");
         Line("left", $"{Left(ledger, cap)}");
-        if (ledger.SpentUnder(cap).Epsilon > cap.Epsilon || ledger.SpentUnder(cap).Delta > cap.Delta)
+        if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
             Line("above the cap", "No new job with noise runs until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");
         Line("rounds left", ledger.Grants.Any()
