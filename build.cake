@@ -124,7 +124,7 @@ Task("Recipe").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
     EnvironmentVariables = { ["FEDACTORS_WORLDS"] = "1000", ["FEDACTORS_FEATURES"] = Argument("features", "") },
 }));
 
-// Fits 300 resampled data sets of each model with noise, and reports the coverage and the width of the intervals.
+// Fits many resampled data sets of each model with noise, and reports the coverage and the width of the intervals.
 Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {
     Configuration = configuration,
@@ -132,7 +132,7 @@ Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.S
     Filter = "CoverageTests",
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
-    EnvironmentVariables = { ["FEDACTORS_DATA_SETS"] = "300" },
+    EnvironmentVariables = { ["FEDACTORS_COVERAGE"] = "full" },
 }));
 
 // Writes the job settings into hocon/reference.conf, the commands into docs/commands.md, and the faults into docs/errors.md.

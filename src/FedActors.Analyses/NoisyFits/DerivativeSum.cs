@@ -1,88 +1,97 @@
-//  The weighted score and information of a regression
-//      A row has the weight 1, unless some outcome in the public range could take its score or its information beyond
-//      the frame's limits. So a weight depends only on the row's inputs, and the score keeps its mean of 0.
-//  Layout:   the score, the triangle of the information, the triangle of the meat, the squared residuals. Each is
-//            divided by its limit, and multiplied by the root of its share. So a row's vector has a length of at most
-//  1. Source:   Avella-Medina, Bradshaw, Loh, Ann. Stat. 2023;51:2067.
+//  The clipped score, information and meat of a regression
+//      A row's score is shortened only if it is longer than its limit. So the sum is the ordinary score, but for a few
+//      rows. The meat is the score's outer product. The information gets the length that these two leave.
+//  Layout:   the score, the triangle of the information, and perhaps the triangle of the meat. A row's vector has a
+//            length of at most 1.
+//  Source:   Huber, Ann. Math. Stat. 1964;35:73. Avella-Medina, Bradshaw, Loh, Ann. Stat. 2023;51:2067.
 
 using System.Numerics.Tensors;
 using FedActors.Analyses.Numerics;
-using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.NoisyFits;
 
-/// <summary>How a sum divides its budget. The shares add up to 1.</summary>
-internal sealed record SumShares(double Score, double Information, double Meat = 0, double Residuals = 0);
+/// <summary>The most that one row adds, in the coordinates of a <see cref="Frame"/>.</summary>
+/// <param name="Score">The length of its score.</param>
+/// <param name="Information">The trace of its information, if its score is 0.</param>
+/// <param name="Meat">The trace of its meat; 0 if the sum has no meat.</param>
+[Finding("row-limits")]
+internal sealed record RowLimits(double Score, double Information, double Meat)
+{
+    // The usual limit of the information, as a multiple of a row's mean trace.
+    private const double UsualRoom = 3;
+
+    // As a multiple of the needed limit.
+    private const double AmpleRoom = 5;
+
+    /// <summary>A limit of at least <paramref name="needed"/>. It grows to <paramref name="cheap"/>, whose noise does
+    /// little harm. Far beyond the need it grows more slowly, so that a larger epsilon also lowers the noise.</summary>
+    public static double Widen(double needed, double cheap) =>
+        Math.Max(needed, Math.Min(cheap, Math.Sqrt(AmpleRoom * needed * cheap)));
+
+    /// <summary>The limit of the information.</summary>
+    /// <param name="noise">The standard deviation of each number of the sum.</param>
+    /// <param name="harmless">The share of the information that its noise may have.</param>
+    public static double ChooseRoom(int size, double patients, double noise, double harmless) =>
+        Widen(UsualRoom * size, harmless * patients / (noise * Math.Sqrt(2 * size)));
+}
+
+/// <summary>The squared length that a row's score and meat take at their limits. Together they stay below 1.</summary>
+internal sealed record SumShares(double Score, double Meat);
+
+/// <summary>A sum of outer products, with noise.</summary>
+/// <param name="Noise">The standard deviation of each number on the diagonal.</param>
+internal sealed record NoisyMatrix(SymmetricMatrix Value, double Noise)
+{
+    /// <summary>The usual largest eigenvalue of the noise.</summary>
+    public double Edge => Noise * Math.Sqrt(2 * Value.Size);
+}
 
 /// <summary>Noisy totals in the coordinates of a <see cref="Frame"/>.</summary>
 /// <param name="ScoreNoise">The standard deviation of each number of the score.</param>
-/// <param name="InformationNoise">The same for the diagonal of the information.</param>
-/// <param name="Meat">The variance of the weighted score, if the dispersion is 1.</param>
-/// <param name="Residuals">The sum of the squared lengths of the rows' weighted scores.</param>
-internal sealed record NoisyDerivatives(
-    double[] Score, double ScoreNoise, SymmetricMatrix Information, double InformationNoise, SymmetricMatrix Meat,
-    double Residuals)
-{
-    /// <summary>The usual largest eigenvalue of the information's noise.</summary>
-    public double Edge => InformationNoise * Math.Sqrt(2 * Score.Length);
-}
+/// <param name="Meat">Has no rows if the sum has no meat.</param>
+internal sealed record NoisyDerivatives(double[] Score, double ScoreNoise, NoisyMatrix Information, NoisyMatrix Meat);
 
-internal sealed class DerivativeSum(NoisyModel model, ColumnScale[] scales, Frame frame, SumShares shares)
+internal sealed class DerivativeSum(
+    NoisyModel model, ColumnScale[] scales, Frame frame, RowLimits limits, SumShares shares)
 {
     // An element off the diagonal stands for two. So a triangle's length is the norm of its matrix.
     private static readonly double OffDiagonal = Math.Sqrt(2);
 
     private readonly int _size = model.Size;
     private readonly int _triangle = model.Size * (model.Size + 1) / 2;
-    private readonly double _ofScore = Math.Sqrt(shares.Score) / frame.Limits.Score;
-    private readonly double _ofInformation = Math.Sqrt(shares.Information) / frame.Limits.Trace;
-    private readonly double _ofMeat = Math.Sqrt(shares.Meat) / frame.Limits.Trace;
-    private readonly double _ofResiduals = Math.Sqrt(shares.Residuals) / (frame.Limits.Score * frame.Limits.Score);
+    private readonly double _ofScore = Math.Sqrt(shares.Score) / limits.Score;
+    private readonly double _ofInformation = 1 / limits.Information;
+    private readonly double _ofMeat = shares.Meat > 0 ? Math.Sqrt(shares.Meat) / limits.Meat : 0;
 
-    public int Length => HasMeat ? _size + 2 * _triangle + 1 : _size + _triangle;
+    /// <summary>Whether the score gets the weight of the information. That moves the target, but a step of Newton's
+    /// method then does not overshoot because the information was cut.</summary>
+    public bool HasOneWeight { get; init; }
+
+    public int Length => _size + _triangle + (HasMeat ? _triangle : 0);
 
     private bool HasMeat => shares.Meat > 0;
 
     public ModelRowWriter Bind()
     {
-        var axes = frame.FindAxes().Rows;
-        var intercepts = model.Family.Intercepts;
-        RowPart[] parts = [.. Enumerable.Range(0, intercepts).Select(_ => new RowPart(_size))];
-        var shared = new double[_size];
+        var own = new RowDerivatives(model, scales, frame);
         return (row, vector) =>
         {
-            var score = row.Offset;
-            var values = row.Columns;
-            Array.Clear(shared);
-            for (var k = 0; k < values.Length; k++)
-            {
-                var standardised = (values[k] - scales[k].Centre) / scales[k].Scale;
-                score += frame.Point[intercepts + k] * standardised;
-                TensorPrimitives.MultiplyAdd(axes[intercepts + k], standardised, shared, shared);
-            }
-            for (var k = 0; k < intercepts; k++)
-                TensorPrimitives.Add<double>(axes[k], shared, parts[k].Direction);
-
-            var longest = model.Family.Evaluate(row, score, frame.Point.AsSpan(0, intercepts), parts);
-            var excess = Math.Max(longest.Score / frame.Limits.Score, longest.Trace / frame.Limits.Trace);
-            foreach (var part in parts)
-                Add(part, weight: 1 / Math.Max(1, excess), vector);
+            own.Evaluate(row);
+            Add(own, vector);
         };
     }
 
     public NoisyDerivatives Read(OpenSum sum)
     {
-        var totals = sum.Totals;
-        return new NoisyDerivatives(
-            [.. totals[.._size].Select(total => total / _ofScore)], sum.Noise / _ofScore,
-            ReadTriangle(_size, _ofInformation), sum.Noise / _ofInformation,
-            Meat: HasMeat ? ReadTriangle(_size + _triangle, _ofMeat) : new SymmetricMatrix([]),
-            Residuals: shares.Residuals > 0 ? totals[^1] / _ofResiduals : 0);
-
-        SymmetricMatrix ReadTriangle(int start, double factor) => SymmetricMatrix.Create(
-            _size, (i, j) => totals[start + i * (i + 1) / 2 + j] / (i == j ? factor : factor * OffDiagonal));
+        double[] score = [.. sum.Totals[.._size].Select(total => total / _ofScore)];
+        var information = ReadTriangle(sum, _size, _ofInformation);
+        var meat = HasMeat ? ReadTriangle(sum, _size + _triangle, _ofMeat) : new(new SymmetricMatrix([]), Noise: 0);
+        return new NoisyDerivatives(score, sum.Noise / _ofScore, information, meat);
     }
+
+    // The largest weight, up to 1, that keeps a size within its limit.
+    private static double Clip(double size, double limit) => size <= limit ? 1 : limit / size;
 
     private static void AddOuterProduct(double[] direction, double factor, Span<double> triangle)
     {
@@ -96,14 +105,32 @@ internal sealed class DerivativeSum(NoisyModel model, ColumnScale[] scales, Fram
         }
     }
 
-    private void Add(RowPart part, double weight, Span<double> vector)
+    private NoisyMatrix ReadTriangle(OpenSum sum, int start, double factor)
     {
-        var residual = weight * part.Residual;
-        TensorPrimitives.MultiplyAdd(part.Direction, _ofScore * residual, vector[.._size], vector[.._size]);
-        AddOuterProduct(part.Direction, _ofInformation * weight * part.Variance, vector[_size..]);
-        if (!HasMeat)
-            return;
-        AddOuterProduct(part.Direction, _ofMeat * weight * weight * part.Variance, vector[(_size + _triangle)..]);
-        vector[^1] += _ofResiduals * residual * residual * EightLanes.Dot(part.Direction, part.Direction);
+        var matrix = SymmetricMatrix.Create(
+            _size, (i, j) => sum.Totals[start + i * (i + 1) / 2 + j] / (i == j ? factor : factor * OffDiagonal));
+        return new NoisyMatrix(matrix, sum.Noise / factor);
+    }
+
+    private void Add(RowDerivatives row, Span<double> vector)
+    {
+        var square = row.Length * row.Length;
+        var scoreWeight = Clip(row.Length, limits.Score);
+        var meatWeight = Clip(square, limits.Meat);
+        var scoreLength = _ofScore * scoreWeight * row.Length;
+        var meatLength = _ofMeat * meatWeight * square;
+        var leftLength = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
+        var informationWeight = Math.Min(scoreWeight, Clip(_ofInformation * row.Trace, leftLength));
+        if (HasOneWeight)
+            scoreWeight = informationWeight;
+
+        TensorPrimitives.MultiplyAdd(row.Score, _ofScore * scoreWeight, vector[.._size], vector[.._size]);
+        foreach (var part in row.Parts)
+        {
+            if (part.Variance > 0)
+                AddOuterProduct(part.Direction, _ofInformation * informationWeight * part.Variance, vector[_size..]);
+        }
+        if (HasMeat)
+            AddOuterProduct(row.Score, _ofMeat * meatWeight, vector[(_size + _triangle)..]);
     }
 }

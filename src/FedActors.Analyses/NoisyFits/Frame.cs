@@ -8,16 +8,26 @@ namespace FedActors.Analyses.NoisyFits;
 /// their number times the unit matrix. So each direction gets the same noise.</summary>
 /// <param name="Point">The parameters.</param>
 /// <param name="Shape">The assumed information of one patient. Its inverse root gives the coordinates.</param>
-/// <param name="Limits">A row that could exceed them gets a weight below 1.</param>
 [Finding("noisy-frame")]
-internal sealed record Frame(double[] Point, SymmetricMatrix Shape, RowLimits Limits)
+internal sealed record Frame(double[] Point, SymmetricMatrix Shape)
 {
     // Of the usual linear predictor, and of the slope of an indicator, which is half its coefficient.
     private const double LongestStep = 1.5;
     private const double LongestOfIndicator = 1;
 
+    // Most patients are within this multiple of the usual distance from the centre.
+    private const double Reach = 1.7;
+
     /// <summary>Turns a step in the frame's coordinates into a change of the parameters.</summary>
     public SymmetricMatrix FindAxes() => Shape.Apply(value => 1 / Math.Sqrt(value));
+
+    /// <summary>The length of a score whose residual is one step of the outcome. No limit may be shorter. Rare events
+    /// can hide in the noise of a histogram, and a fit that clips them all finds none.</summary>
+    public double MeasureOutcomeStep(Census census)
+    {
+        var variance = Enumerable.Range(0, census.Intercepts.Length).Sum(k => Shape.Rows[k][k]);
+        return Reach * census.OutcomeStep * Math.Sqrt(Point.Length / variance);
+    }
 
     /// <summary>The point after a step in the frame's coordinates. The step is shortened. Otherwise Newton's method
     /// overshoots a rare level with a large effect, and does not come back in time.</summary>

@@ -1,9 +1,9 @@
 //  The coefficients of a regression with noise, and the rule that hides them
-//      The variance is inverse (dispersion * meat + noise) inverse. The rule reads only noisy sums:
+//      The variance is the sandwich inverse (meat + noise) inverse. The rule reads only noisy sums:
 //      - Doubt is the information's noise over the information, in the directions that a coefficient needs.
 //      - Wobble is the noise in a usual linear predictor.
 //      - Drift is the mean square of the last step, in standard errors.
-//  Source:   White, Econometrica 1982;50:1. The limits come from simulations with the International Stroke Trial.
+//  Source:   White, Econometrica 1982;50:1. The limits come from simulations: see docs/noise.md.
 
 using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Numerics;
@@ -17,8 +17,11 @@ namespace FedActors.Analyses.NoisyFits;
 internal sealed class NoisyCoefficients
 {
     private const double LargestDoubt = 0.5;
-    private const double LargestWobble = 0.25;
+    private const double LargestWobble = 1;
     private const double LargestDrift = 4;
+
+    // So much of an excess of the meat may be noise, as a share of the noise's edge.
+    private const double ExcessByChance = 0.25;
 
     private readonly double[] _values;
     private readonly double[] _doubts;
@@ -31,31 +34,29 @@ internal sealed class NoisyCoefficients
     /// <param name="state">After all sums of the model.</param>
     public NoisyCoefficients(NoisyModel model, State state)
     {
-        var (census, scales, _, _) = state.Find<Located>()!;
+        var (_, census, scales) = state.Find<Located>()!;
         var frame = state.Find<Frame>()!;
         var measured = state.Find<Measured>()!;
         var found = measured.Mean;
         var inverse = measured.Invert();
         var step = measured.FindStep();
 
-        var meat = found.Meat.Apply(value => Math.Max(0, value));
-        var hasDispersion = model.Family.HasDispersion && meat.Trace > 0;
-        _ofSampling = hasDispersion ? meat.Multiply(Math.Max(0, found.Residuals) / meat.Trace) : meat;
-        var ofStep = found.InformationNoise * found.InformationNoise * EightLanes.Dot(step, step) / 2;
+        _ofSampling = EstimateMeat(found, hasDispersion: model.Family.Outcomes is not null);
+        var ofStep = found.Information.Noise * found.Information.Noise * EightLanes.Dot(step, step) / 2;
         _ofNoise = found.ScoreNoise * found.ScoreNoise + ofStep;
 
         var axes = frame.FindAxes();
         double[][] contrasts = [.. Enumerable.Range(0, model.Size).Select(k => Unscale(model, scales, k))];
         _values = Array.ConvertAll(contrasts, contrast => EightLanes.Dot(contrast, frame.Point));
         _influences = Array.ConvertAll(contrasts, contrast => inverse.Multiply(axes.Multiply(contrast)));
-        _doubts = Array.ConvertAll(_influences, one => found.Edge * Measure(inverse.Multiply(one)) / Measure(one));
+        var edge = found.Information.Edge;
+        _doubts = Array.ConvertAll(_influences, one => edge * Measure(inverse.Multiply(one)) / Measure(one));
 
         var weighted = _ofSampling.AddToDiagonal(_ofNoise).Apply(value => 1 / value).Multiply(found.Score);
         var drift = EightLanes.Dot(found.Score, weighted) / model.Size;
         var wobble = found.ScoreNoise * Math.Sqrt(model.Size / census.Variance) / census.Patients;
         Objection = FindObjection(model.Family.IsLinear ? 0 : wobble, drift);
         UnresolvedNumbers = [.. model.Numbers.Where(k => !(_doubts[k] <= LargestDoubt))];
-        MeanWeight = found.Meat.Trace / found.Information.Trace;
     }
 
     /// <summary>Why no coefficient is shown, in a sentence; null if each one decides for itself.</summary>
@@ -64,9 +65,6 @@ internal sealed class NoisyCoefficients
     /// <summary>The numbers whose slope the noise outweighs. The fit has not adjusted for them, so they hide all
     /// coefficients. An unresolved indicator is rare, so it hardly moves the others.</summary>
     public int[] UnresolvedNumbers { get; }
-
-    /// <summary>Of the patients, each counted by her information. It is about 1 if the limits bind nobody.</summary>
-    public double MeanWeight { get; }
 
     public bool IsShown(int coefficient) =>
         Objection is null && UnresolvedNumbers.Length == 0 && _doubts[coefficient] <= LargestDoubt;
@@ -80,6 +78,16 @@ internal sealed class NoisyCoefficients
 
     public double ReadCovariance(int first, int second) =>
         EightLanes.Dot(_influences[first], _ofSampling.AddToDiagonal(_ofNoise).Multiply(_influences[second]));
+
+    // The variance of the score. The measured meat is too noisy to stand alone, so it can only raise the model's own.
+    private static SymmetricMatrix EstimateMeat(NoisyDerivatives found, bool hasDispersion)
+    {
+        var ofModel = found.Information.Value.Apply(value => Math.Max(0, value));
+        if (hasDispersion && ofModel.Trace > 0)
+            ofModel = ofModel.Multiply(Math.Max(0, found.Meat.Value.Trace) / ofModel.Trace);
+        var excess = found.Meat.Value.Add(ofModel.Multiply(-1));
+        return ofModel.Add(excess.Apply(value => Math.Max(0, value - ExcessByChance * found.Meat.Edge)));
+    }
 
     private static double Measure(double[] vector) => Math.Sqrt(EightLanes.Dot(vector, vector));
 

@@ -7,22 +7,22 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.NoisyFits;
 
-/// <summary>A regression with noise: ten sums locate its columns, approach its estimate, and measure it. Its parameters
-/// are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
+/// <summary>A regression with noise: twelve sums locate its columns, approach its estimate, and measure it. Its
+/// parameters are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
 /// <param name="Columns">The range of each column; null for an indicator.</param>
 /// <param name="BindRows">Runs at a hospital, and gives a function that reads one row of its table.</param>
 internal sealed record NoisyModel(
-    NoisyCohort Cohort, IBoundedFamily Family, ValueRange?[] Columns, Func<Table, Func<int, ModelRow>> BindRows)
+    NoisyCohort Cohort, INoisyFamily Family, ValueRange?[] Columns, Func<Table, Func<int, ModelRow>> BindRows)
 {
     /// <summary>More parameters would need millions of patients.</summary>
     public const int MostParameters = 60;
 
-    /// <summary>The parts of all ten sums.</summary>
-    public const int Parts = LocateColumns.Parts + RoughSteps.Parts + FineSteps.Parts;
+    /// <summary>The parts of all twelve sums.</summary>
+    public const int Parts = LocateColumns.Parts + RoughSteps.Parts + ChooseLimits.Parts + FineSteps.Parts;
 
-    // The review's rule of thumb. It predicted 44 of its 45 simulations.
-    private const double PatientsPerNoise = 15;
-    private const double EventsPerNoise = 6;
+    // A rule of thumb. CoverageTests compares it with the coefficients that the fits show.
+    private const double PatientsPerNoise = 26;
+    private const double EventsPerNoise = 8;
 
     /// <summary>The range of the offset; null if there is none.</summary>
     public ValueRange? Offset { get; init; }
@@ -41,17 +41,15 @@ internal sealed record NoisyModel(
 
     /// <summary>What a fit needs to show its coefficients.</summary>
     /// <param name="hasEvents">Whether the outcome is an event.</param>
-    public static NeedRule PlanNeed(IBoundedFamily family, int size, bool hasEvents) => (noise, patients) =>
+    public static NeedRule PlanNeed(int size, bool hasEvents) => (noise, _) =>
     {
-        // Many patients widen the limits, and so the noise.
-        var fewest = PatientsPerNoise * noise * size * Math.Sqrt(size) * (family is BoundedHazards ? 2 : 1);
-        var needed = fewest * Math.Max(1, fewest / FineSteps.ManyPatients);
-        var widening = Math.Sqrt(Math.Max(1, Math.Max(patients, needed) / FineSteps.ManyPatients));
-        var events = hasEvents ? EventsPerNoise * noise * Math.Sqrt(widening) * size : 0;
-        return new PatientNeed($"to show its {size} coefficients", needed, events);
+        var patients = PatientsPerNoise * noise * size * Math.Sqrt(size);
+        var events = hasEvents ? EventsPerNoise * noise * size : 0;
+        return new PatientNeed($"to show its {size} coefficients", patients, events);
     };
 
-    public Sequence ListSums() => new(new LocateColumns(this), new RoughSteps(this), new FineSteps(this));
+    public Sequence ListSums() =>
+        new(new LocateColumns(this), new RoughSteps(this), new ChooseLimits(this), new FineSteps(this));
 
     /// <summary>A sum over the rows of the model.</summary>
     public SumStep Ask(string name, int length, int parts, Func<ModelRowWriter> bind) =>

@@ -5,18 +5,31 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.NoisyFits;
 
-/// <summary>Four cautious steps of Newton's method approach the estimate. Each one also improves the
+/// <summary>Five cautious steps of Newton's method approach the estimate. Each one also improves the
 /// <see cref="Frame"/>.</summary>
 internal sealed class RoughSteps(NoisyModel model) : IAnalysis
 {
     public const int Parts = Steps * PartsOfStep;
 
-    private const int Steps = 4, PartsOfStep = 10;
+    private const int Steps = 5, PartsOfStep = 7;
+
+    // The first steps are long, and must not overshoot.
+    private const int StepsWithOneWeight = 2;
+
+    // The limit of a score, as a multiple of its expected length.
+    private const double Reach = 2.8;
+
+    // The score's noise may add this share to the variance. The information's noise may be this share of it.
+    private const double ScoreNoise = 0.35;
+    private const double InformationNoise = 0.2;
 
     // One step lowers the assumed information of a direction to at most this share.
     private const double LargestFall = 0.01;
 
-    private static readonly SumShares Shares = new(Score: 0.35, Information: 0.65);
+    // A rare level may add this share of its limit to the information of a row.
+    private const double RoomOfLevel = 0.3;
+
+    private static readonly SumShares Shares = new(Score: 0.45, Meat: 0);
 
     public Disclosure Limits => field ??= new(Steps)
     {
@@ -24,15 +37,14 @@ internal sealed class RoughSteps(NoisyModel model) : IAnalysis
         Noise = [model.Cohort.PlanNoise(PartsOfStep, Steps)],
     };
 
-    // The limits are the lengths of a usual patient.
     public State Start(State before)
     {
-        var (census, scales, _, _) = before.Find<Located>()!;
-        var offset = model.Offset is null ? 0 : scales[^1].Centre;
+        var located = before.Find<Located>()!;
+        var census = located.Census;
+        var offset = model.Offset is null ? 0 : located.Scales[model.Columns.Length].Centre;
         double[] point = [.. census.Intercepts.Select(one => one - offset), .. new double[model.Columns.Length]];
         var shape = SymmetricMatrix.FromDiagonal([.. census.Variances, .. model.Columns.Select(_ => census.Variance)]);
-        var score = census.Residual * Math.Sqrt(model.Size / census.Variance);
-        return before.With(new Frame(point, shape, new RowLimits(score, model.Family.TraceRoom * model.Size)));
+        return before.With(new Frame(point, shape));
     }
 
     public Step? NextStep(State state)
@@ -45,52 +57,67 @@ internal sealed class RoughSteps(NoisyModel model) : IAnalysis
 
     public State Fold(State state, OpenSum sum)
     {
-        var census = state.Find<Located>()!.Census;
+        var located = state.Find<Located>()!;
+        var census = located.Census;
         var frame = state.Find<Frame>()!;
         var found = Plan(state).Read(sum);
-        var information = Believe(found, census.Patients);
-        var least = Math.Min(census.Patients, 2 * found.Edge);
+        var information = Believe(found.Information, census.Patients);
+        var least = Math.Min(census.Patients, 2 * found.Information.Edge);
         var step = information.Apply(value => 1 / Math.Max(value, least)).Multiply(Shrink(found));
         var shape = frame.Shape.Apply(Math.Sqrt).Surround(information).Multiply(1 / census.Patients);
-        return state.With(frame with
-        {
-            Point = frame.Move(frame.Point, step, model, census),
-            Shape = KeepRareLevelsShort(shape, census),
-        });
+        var point = frame.Move(frame.Point, step, model, census);
+        return state.With(new Frame(point, KeepRareLevelsShort(shape, located)));
     }
 
     public JobResult Finish(State state, JobResult result) => result;
 
     // Of the gap to the assumed information, only the part beyond the noise counts.
-    private static SymmetricMatrix Believe(NoisyDerivatives found, double patients)
+    private static SymmetricMatrix Believe(NoisyMatrix found, double patients)
     {
-        var size = found.Score.Length;
-        var gap = found.Information.AddToDiagonal(-patients);
-        var ofNoise = found.InformationNoise * found.InformationNoise * size * (size + 1) / 2;
+        var size = found.Value.Size;
+        var gap = found.Value.AddToDiagonal(-patients);
+        var ofNoise = found.Noise * found.Noise * size * (size + 1) / 2;
         var belief = Math.Max(0, 1 - ofNoise / gap.SquaredNorm);
         var least = Math.Clamp(belief * found.Edge / 2, LargestFall * patients, patients / 2);
         return gap.Multiply(belief).AddToDiagonal(patients).Apply(value => Math.Max(value, least));
     }
 
-    private DerivativeSum Plan(State state) => new(model, state.Find<Located>()!.Scales, state.Find<Frame>()!, Shares);
+    private DerivativeSum Plan(State state)
+    {
+        var located = state.Find<Located>()!;
+        var census = located.Census;
+        var frame = state.Find<Frame>()!;
+        var needed = Math.Max(Reach * census.Deviation * Math.Sqrt(model.Size), frame.MeasureOutcomeStep(census));
+        var noise = located.ComputeNoise(PartsOfStep);
+        var cheap = census.Deviation * Math.Sqrt(ScoreNoise * census.Patients * Shares.Score) / noise;
+        var limits = new RowLimits(RowLimits.Widen(needed, cheap), ChooseRoom(located), Meat: 0);
+        return new DerivativeSum(model, located.Scales, frame, limits, Shares)
+        {
+            HasOneWeight = state.Sums < StepsWithOneWeight,
+        };
+    }
+
+    private double ChooseRoom(Located located) =>
+        RowLimits.ChooseRoom(model.Size, located.Census.Patients, located.ComputeNoise(PartsOfStep), InformationNoise);
 
     // A step must not follow a score that is mostly noise.
     private double[] Shrink(NoisyDerivatives found)
     {
         if (model.Family.IsLinear)
             return found.Score;
-        var ofNoise = 1.5 * model.Size * found.ScoreNoise * found.ScoreNoise;
+        var ofNoise = model.Size * found.ScoreNoise * found.ScoreNoise;
         var factor = Math.Max(0, 1 - ofNoise / EightLanes.Dot(found.Score, found.Score));
         return Array.ConvertAll(found.Score, value => factor * value);
     }
 
-    // Otherwise the rows of a rare level would get ever longer, and their weights ever smaller.
-    private SymmetricMatrix KeepRareLevelsShort(SymmetricMatrix shape, Census census)
+    // Otherwise the rows of a rare level would get ever longer, until the limits clip them all.
+    private SymmetricMatrix KeepRareLevelsShort(SymmetricMatrix shape, Located located)
     {
+        var least = located.Census.Variance / (RoomOfLevel * ChooseRoom(located));
         var inverse = shape.Apply(value => 1 / value);
         var added = new double[model.Size];
         foreach (var k in model.Indicators)
-            added[k] = Math.Max(0, census.Variance / (2 * model.Size) - 1 / inverse.Rows[k][k]);
+            added[k] = Math.Max(0, least - 1 / inverse.Rows[k][k]);
         return shape.Add(SymmetricMatrix.FromDiagonal(added));
     }
 }

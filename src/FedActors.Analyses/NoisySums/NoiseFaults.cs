@@ -12,13 +12,6 @@ public static class NoiseFaults
     /// costs budget, so try it with <c>fedactors privacy plan</c> and <c>fedactors simulate</c> first.</remedy>
     public static readonly FaultNumber HiddenByNoise = new(4128, ExitCode.Done);
 
-    /// <summary>A warning in a regression with noise. Weights bound each patient's part, and many of them were below 1.
-    /// That does no harm if the model is right. Otherwise the weighted fit differs from an exact one, and the intervals
-    /// do not include that difference.</summary>
-    /// <remedy>Check the form of the model on public or older data. Join rare values, and use <c>ns()</c> for a number
-    /// whose effect is not linear.</remedy>
-    public static readonly FaultNumber WeightsMatter = new(4129, ExitCode.Done);
-
     /// <summary>Refuses a part of a job that no proof for noise covers.</summary>
     /// <param name="key">Below <c>job</c>.</param>
     /// <param name="alternative">What the user can do with noise instead, in a sentence.</param>

@@ -22,9 +22,6 @@ internal sealed class NoisyRegression
 {
     private const string Key = "formula";
 
-    // A smaller mean weight gives a warning.
-    private const double HarmlessWeight = 0.9;
-
     private readonly RegressionPlan _plan;
     private readonly Design _design;
     private readonly NoisyModel _noisy;
@@ -42,7 +39,7 @@ internal sealed class NoisyRegression
         _slopes = new Design(Formula, hasOtherIntercept: true, FormulaModel.ListAllLevels);
         var selection = SelectRows(Model);
         var family = ChooseFamily();
-        var need = NoisyModel.PlanNeed(family, _design.Columns.Length, hasEvents: selection.Event is not null);
+        var need = NoisyModel.PlanNeed(_design.Columns.Length, hasEvents: selection.Event is not null);
         var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need);
         _noisy = new NoisyModel(cohort, family, [.. _slopes.Columns.Select(FindRange)], BindRows)
         {
@@ -173,17 +170,24 @@ internal sealed class NoisyRegression
         or { Value.Kind: ValueKind.Boolean }
         or { Spline: null, Value.Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
-    private IBoundedFamily ChooseFamily()
+    private INoisyFamily ChooseFamily()
     {
         if (Model.Intervals is { } intervals)
-            return new BoundedHazards(intervals.Grid);
+            return new NoisyHazards(intervals.Grid);
         if (Model.Family is Family.Binomial)
-            return new BoundedGlm(Model.Family, ValueRange.YesOrNo);
+            return new NoisyGlm(Model.Family, outcomes: null, outcomeStep: 1);
         var range = NoisyCohort.RequireRange(Model.Outcome, Key);
         if (Model.Family is Family.Poisson && range.Low < 0)
             throw Formula.Refuse($"The outcome '{Model.Outcome.Name}' can be below 0, so it is no count.",
                 "Declare its minimum as 0, or choose another family.");
-        return new BoundedGlm(Model.Family!, range);
+        return new NoisyGlm(Model.Family!, range, Math.Min(FindOutcomeStep(), range.Width));
+    }
+
+    private double FindOutcomeStep()
+    {
+        if (Model.Family is Family.Poisson || Model.Outcome.Kind != ValueKind.Number)
+            return 1;
+        return (double)(Model.Outcome.Column?.Step ?? 0);
     }
 
     private Func<int, ModelRow> BindRows(Table table)
@@ -218,10 +222,6 @@ internal sealed class NoisyRegression
         result = NoisyEstimate.AddShares(result, named.Except(hidden));
         foreach (var term in Formula.Terms)
             result = Test(term, coefficients) is { } test ? result.Add(test) : result;
-        if (hidden.Count < named.Count && coefficients.MeanWeight < HarmlessWeight)
-            result = result.Warn(NoiseFaults.WeightsMatter, "Unusual patients counted less, with a mean weight of "
-                + $"about {coefficients.MeanWeight:0.00}. If an effect is not linear, or an interaction is missing, "
-                + "then an exact fit can give an estimate outside these intervals.");
         if (hidden.Count > 0)
             return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
         if (Model.Survival is not null)
@@ -270,19 +270,19 @@ internal sealed class NoisyRegression
             return "Each interval needs many events, so list fewer or earlier times. ";
         if (Model.Family is Family.Poisson && !Formula.Offsets.IsEmpty)
             return "If a row has at most one event, write family = piecewise-exponential instead of an offset. ";
-        return _noisy.Family.HasDispersion ? "Narrow the range of the outcome, as with pmin(). " : "";
+        return _noisy.Family.Outcomes is null ? "" : "If the outcome has a long tail, cap it with pmin(). ";
     }
 
     private IEnumerable<string> DescribeMethod()
     {
         yield return $"We fitted {Model.NameModel()}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
-            + "Bradshaw and Loh 2023). Patients with unusual inputs had weights below 1, and no outcome was clipped.";
+            + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
         foreach (var sentence in Model.DescribeTerms(FormulaModel.ListAllLevels))
             yield return sentence;
-        var dispersion = _noisy.Family.HasDispersion ? ", with one estimated dispersion for all patients," : "";
-        yield return $"Standard errors come from a model-based sandwich{dispersion} and include the noise. So do the "
-            + "95 % Wald intervals and the two-sided p-values.";
-        yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If the model is wrong, "
-            + "the weights can shift an estimate from the unweighted one, and the rule does not see that.";
+        var dispersion = _noisy.Family.Outcomes is null ? "" : ", with one estimated dispersion";
+        yield return $"Standard errors are model-based{dispersion}, and were raised where the sandwich estimate was "
+            + "larger. They include the noise. So do the 95 % Wald intervals and the two-sided p-values.";
+        yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If a few patients have "
+            + "extreme values, clipping can shift an estimate from the ordinary one, and the rule does not see that.";
     }
 }

@@ -120,7 +120,7 @@ public sealed class NoisyPaperTests
             result.Terms.SelectMany(term => (double[])[term.Estimate!.Value, term.StandardError!.Value]);
     }
 
-    // The node's clip would bias the estimate. So the weights must leave it nothing to do.
+    // The node's clip would bias the estimate. So the analysis must leave it nothing to do.
     [TestCase($"{Logistic}, formula = \"died ~ aspirin * age + rare\"")]
     [TestCase("analysis = regression, family = gaussian, formula = \"visits ~ exp(age / 10) + rare\"")]
     [TestCase("analysis = regression, family = poisson, formula = \"visits ~ sex + rare + offset(age / 9)\"")]
@@ -146,6 +146,64 @@ public sealed class NoisyPaperTests
         Assert.That((await run.RunAsync(1)).Rounds, Is.Not.Empty);
     }
 
+    // Each model is wrong, and its number has a long tail. Weights that follow the inputs would give another slope.
+    [TestCase($"{Logistic}, formula = \"I(died | visits > 5) ~ exp(visits) + aspirin\"")]
+    [TestCase("analysis = regression, family = gaussian, formula = \"visits ~ exp(visits) + aspirin\"")]
+    [TestCase("analysis = regression, family = poisson, formula = \"visits ~ exp(visits) + offset(age / 50)\"")]
+    [TestCase($"{Hazards}, formula = \"Surv(days, died | visits > 5) ~ exp(visits) + aspirin\"")]
+    [Category("Slow")]
+    public async Task With_little_noise_a_wrong_model_gives_the_ordinary_fit(string keys)
+    {
+        var noisy = await RunAsync(keys, epsilon: 100);
+
+        foreach (var (term, exact) in noisy.Terms.Zip((await RunExactlyAsync(keys)).Terms))
+            Assert.That(term.Estimate, Is.EqualTo(exact.Estimate).Within(exact.StandardError!.Value), term.Name);
+    }
+
+    // The outcome lies between 0 and 6 in both jobs.
+    [TestCase("gaussian")]
+    [TestCase("poisson")]
+    [Category("Slow")]
+    public async Task A_generous_range_of_the_outcome_costs_little(string family)
+    {
+        var tight = await MeasureErrorAsync(6);
+        var generous = await MeasureErrorAsync(600);
+
+        Assert.That(generous, Is.LessThan(1.3 * tight));
+
+        async Task<double> MeasureErrorAsync(int maximum)
+        {
+            var run = Open($"analysis = regression, family = {family}, formula = \"pmin(crp, {maximum}) ~ aspirin\"");
+            var errors = new List<double>();
+            for (var seed = 0ul; seed < 10; seed++)
+                errors.Add((await run.RunAsync(seed)).Result.Terms[1].StandardError!.Value);
+            return errors.Average();
+        }
+    }
+
+    // No histogram sees six patients. A fit that clipped them would find a mean of 0, with a tiny interval.
+    [Test]
+    public async Task A_linear_model_of_a_rare_event_keeps_the_event()
+    {
+        var result = await RunAsync("analysis = regression, family = gaussian, formula = \"rare ~ aspirin\"");
+
+        Assert.That(6 / 3000.0, Is.InRange(result.Terms[0].Low!.Value, result.Terms[0].High!.Value));
+    }
+
+    // A tenth of the patients varies ten times as much as the others.
+    [Test]
+    [Category("Slow")]
+    public async Task The_error_of_a_group_that_varies_more_is_the_robust_one()
+    {
+        const string Formula = "I((1 + 9 * (age > 80)) * (visits - 4)) ~ I(age > 80)";
+        const string Keys = $"analysis = regression, family = gaussian, formula = \"{Formula}\"";
+
+        var noisy = await RunAsync(Keys, epsilon: 100);
+
+        var robust = await RunExactlyAsync($"{Keys}, errors = hc0");
+        Assert.That(noisy.Terms[1].StandardError, Is.EqualTo(robust.Terms[1].StandardError).Within(15).Percent);
+    }
+
     [Test]
     public async Task A_rare_level_is_hidden_and_the_other_coefficients_are_shown()
     {
@@ -154,7 +212,7 @@ public sealed class NoisyPaperTests
         Assert.That(result.Terms.Where(term => term.Estimate is null).Select(term => term.Name), Is.EqualTo(["rare"]));
         Assert.That(
             result.Warnings.Single(), Has.Property("Code").EqualTo(Hidden).And.Property("Text").Contains("rare"));
-        Assert.That(result.Steps.Sum(step => step.Rounds), Is.EqualTo(10));
+        Assert.That(result.Steps.Sum(step => step.Rounds), Is.EqualTo(12));
     }
 
     // The third power of at most 6 lies in a range of a billion.
