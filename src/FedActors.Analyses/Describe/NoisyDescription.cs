@@ -84,7 +84,7 @@ internal sealed class NoisyDescription
             : throw SettingFault.Forbid(
                 "by", $"'{by.Name}' is no boolean, and no category of up to {PatientStatistics.MostClasses} values");
 
-    private PatientNeed MeasureNeed(double noise, long patients)
+    private PatientNeed MeasureNeed(double noise)
     {
         var hasNumbers = _columns.Any(column => column.Range is not null);
         var variance = noise * noise * _columns.Length;

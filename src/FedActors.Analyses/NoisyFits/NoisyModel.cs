@@ -41,7 +41,7 @@ internal sealed record NoisyModel(
 
     /// <summary>What a fit needs to show its coefficients.</summary>
     /// <param name="hasEvents">Whether the outcome is an event.</param>
-    public static NeedRule PlanNeed(int size, bool hasEvents) => (noise, _) =>
+    public static NeedRule PlanNeed(int size, bool hasEvents) => noise =>
     {
         var patients = PatientsPerNoise * noise * size * Math.Sqrt(size);
         var events = hasEvents ? EventsPerNoise * noise * size : 0;

@@ -19,8 +19,7 @@ internal delegate ValueTask<RowVectors> RowReader(JobPatients patients, Cancella
 
 /// <summary>What an analysis needs.</summary>
 /// <param name="noise">The standard deviation of a count that takes the job's whole budget.</param>
-/// <param name="patients">0 if their number is unknown.</param>
-internal delegate PatientNeed NeedRule(double noise, long patients);
+internal delegate PatientNeed NeedRule(double noise);
 
 /// <summary>
 /// The first part of every analysis with noise, in the place of <see cref="CountCohort"/>. It asks nothing, and no row
@@ -108,10 +107,10 @@ internal sealed class NoisyCohort : IAnalysis
     {
         var noise = PlanNoise(_budget.Parts, rounds: 1).ComputeDeviation(hospitals);
         if (data.Count == 0)
-            return _need(noise, Job.Patients) with { GivenPatients = Job.Patients > 0 ? Job.Patients : null };
+            return _need(noise) with { GivenPatients = Job.Patients > 0 ? Job.Patients : null };
         var all = data.Select(own => Selection.Apply((JobPatients)own)).ToList();
         var patients = all.Sum(records => (long)records.Count);
-        var need = _need(noise, patients) with { GivenPatients = patients };
+        var need = _need(noise) with { GivenPatients = patients };
         if (Selection.Event?.Bind is not { } bind)
             return need;
         var events = all.Sum(records => (long)records.FirstRows.Select(bind(records.Table)).Count(value => value == 1));

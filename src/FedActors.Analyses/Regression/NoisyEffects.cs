@@ -98,7 +98,7 @@ internal sealed class NoisyEffects
     }
 
     // The variance of a count is that count plus the noise's.
-    private PatientNeed MeasureNeed(double noise, long patients) => new(
+    private PatientNeed MeasureNeed(double noise) => new(
         "for a noise that is smaller than the sampling error",
         Arms * Math.Max(PatientsPerNoise * noise, 2 * noise * noise), Arms * noise * noise);
 

@@ -83,7 +83,7 @@ internal sealed class NoisyCurves
     private static double Smooth(List<NoisyEstimate> curve, int k) =>
         (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
 
-    private PatientNeed MeasureNeed(double noise, long patients) => new(
+    private PatientNeed MeasureNeed(double noise) => new(
         "for a noise that is smaller than the sampling error at the last time",
         _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * ObservedPerNoise * noise),
         _survival.Groups * _grid.Intervals * noise * noise);

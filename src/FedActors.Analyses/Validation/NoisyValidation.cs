@@ -73,7 +73,7 @@ internal sealed class NoisyValidation : IAnalysis
             + $"{Math.Max(0, test.Patients):#,0}. Include more patients, or raise privacy.epsilon.");
     }
 
-    private PatientNeed MeasureNeed(double noise, long patients)
+    private PatientNeed MeasureNeed(double noise)
     {
         var needed = ChooseTest([1, 1], noise).PatientsPerNoise * noise;
         return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);

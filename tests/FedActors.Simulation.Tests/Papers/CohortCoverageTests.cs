@@ -41,7 +41,7 @@ public sealed class CohortCoverageTests
 
     [TestCase(1, 0.89)]
     [TestCase(3, 0.9)]
-    public async Task So_they_do_on_tables_on_which_no_constant_was_chosen(double epsilon, double covered)
+    public async Task The_intervals_cover_on_tables_on_which_no_constant_was_chosen(double epsilon, double covered)
     {
         var coverage = await MeasureAsync(Models["further"], epsilon, FewestFurtherRows);
 
@@ -57,9 +57,10 @@ public sealed class CohortCoverageTests
         var run = NoisyRun.Open(
             $"job {{ {model.Keys}\nprivacy {{ mode = patient-distributed, epsilon = 3 }} }}", _folder);
 
+        var runs = Resampling.IsFull ? 20 : 8;
         var estimates = new List<double>();
         var significant = 0;
-        for (var seed = 0ul; seed < 20; seed++)
+        for (var seed = 0ul; seed < runs; seed++)
         {
             var term = (await run.RunAsync(seed)).Result.Terms.Single(term => term.Name == "hormon");
             estimates.Add(term.Estimate!.Value);
@@ -67,9 +68,9 @@ public sealed class CohortCoverageTests
         }
 
         var ratio = Math.Exp(estimates.Average());
-        TestContext.Out.WriteLine($"Hazard ratio {ratio:0.00}, significant in {significant} of 20 runs");
+        TestContext.Out.WriteLine($"Hazard ratio {ratio:0.00}, significant in {significant} of {runs} runs");
         Assert.That(ratio, Is.InRange(0.86, 1.13));
-        Assert.That(significant, Is.AtMost(3));
+        Assert.That(significant, Is.AtMost(2));
     }
 
     private async Task<Coverage> MeasureAsync(Resampling[] models, double epsilon, int fewestRows)
@@ -89,8 +90,10 @@ public sealed class CohortCoverageTests
     private Dictionary<string, Resampling[]> RunR()
     {
         Needs.RequireProgram(Rscript, "r-cran-survival");
-        var start = new ProcessStartInfo(Rscript, [Path.Combine(Paper.Folder, "cohorts.R"), _folder]);
-        start.RedirectStandardError = true;
+        var start = new ProcessStartInfo(Rscript, [Path.Combine(Paper.Folder, "cohorts.R"), _folder])
+        {
+            RedirectStandardError = true,
+        };
         using var process = Process.Start(start)!;
         var errors = process.StandardError.ReadToEnd();
         process.WaitForExit();

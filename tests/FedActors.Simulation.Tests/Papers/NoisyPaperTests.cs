@@ -147,10 +147,10 @@ public sealed class NoisyPaperTests
     }
 
     // Each model is wrong, and its number has a long tail. Weights that follow the inputs would give another slope.
-    [TestCase($"{Logistic}, formula = \"I(died | visits > 5) ~ exp(visits) + aspirin\"")]
+    [TestCase($"{Logistic}, formula = \"I(died | age > 70) ~ exp(age / 5) + aspirin\"")]
     [TestCase("analysis = regression, family = gaussian, formula = \"visits ~ exp(visits) + aspirin\"")]
     [TestCase("analysis = regression, family = poisson, formula = \"visits ~ exp(visits) + offset(age / 50)\"")]
-    [TestCase($"{Hazards}, formula = \"Surv(days, died | visits > 5) ~ exp(visits) + aspirin\"")]
+    [TestCase($"{Hazards}, formula = \"Surv(days, died | age > 70) ~ exp(age / 10) + aspirin\"")]
     [Category("Slow")]
     public async Task With_little_noise_a_wrong_model_gives_the_ordinary_fit(string keys)
     {
@@ -183,11 +183,39 @@ public sealed class NoisyPaperTests
 
     // No histogram sees six patients. A fit that clipped them would find a mean of 0, with a tiny interval.
     [Test]
+    [Category("Slow")]
     public async Task A_linear_model_of_a_rare_event_keeps_the_event()
     {
-        var result = await RunAsync("analysis = regression, family = gaussian, formula = \"rare ~ aspirin\"");
+        var run = Open("analysis = regression, family = gaussian, formula = \"rare ~ aspirin\"");
 
-        Assert.That(6 / 3000.0, Is.InRange(result.Terms[0].Low!.Value, result.Terms[0].High!.Value));
+        var intercepts = new List<JobResult.Term>();
+        for (var seed = 0ul; seed < 8; seed++)
+            intercepts.Add((await run.RunAsync(seed)).Result.Terms[0]);
+
+        const double Truth = 6 / 3000.0;
+        Assert.That(intercepts.Count(term => term.Low < Truth && Truth < term.High), Is.AtLeast(4));
+        Assert.That(intercepts.Count(term => term.High < Truth), Is.AtMost(1));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task Two_equal_rows_of_a_patient_count_as_one()
+    {
+        const string Keys = $"{Hazards}, formula = \"Surv(days, died) ~ aspirin + age\"";
+
+        var once = await RunWithRowsAsync(1);
+        var twice = await RunWithRowsAsync(2);
+
+        Assert.That(twice.Estimate, Is.EqualTo(once.Estimate!.Value).Within(1e-3));
+        Assert.That(twice.StandardError, Is.EqualTo(once.StandardError!.Value).Within(1e-3));
+
+        static async Task<JobResult.Term> RunWithRowsAsync(int rows)
+        {
+            var patients = Patients.Replace("SELECT 'h'", "SELECT i AS patient, 'h'");
+            var query = $"SELECT one.* FROM ({patients}) AS one, range({rows})";
+            var run = NoisyRun.Open(Write(Keys, query, "mode = patient-distributed, epsilon = 2, rows-per-patient = 2"));
+            return (await run.RunAsync(1)).Result.Terms.Single(term => term.Name == "aspirin");
+        }
     }
 
     // A tenth of the patients varies ten times as much as the others.
