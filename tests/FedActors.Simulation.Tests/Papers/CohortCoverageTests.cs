@@ -57,7 +57,7 @@ public sealed class CohortCoverageTests
         var run = NoisyRun.Open(
             $"job {{ {model.Keys}\nprivacy {{ mode = patient-distributed, epsilon = 3 }} }}", _folder);
 
-        var runs = Resampling.IsFull ? 20 : 8;
+        var runs = Resampling.IsFull ? 20ul : 8ul;
         var estimates = new List<double>();
         var significant = 0;
         for (var seed = 0ul; seed < runs; seed++)

@@ -213,7 +213,8 @@ public sealed class NoisyPaperTests
         {
             var patients = Patients.Replace("SELECT 'h'", "SELECT i AS patient, 'h'");
             var query = $"SELECT one.* FROM ({patients}) AS one, range({rows})";
-            var run = NoisyRun.Open(Write(Keys, query, "mode = patient-distributed, epsilon = 2, rows-per-patient = 2"));
+            const string Privacy = "mode = patient-distributed, epsilon = 2, rows-per-patient = 2";
+            var run = NoisyRun.Open(Write(Keys, query, Privacy));
             return (await run.RunAsync(1)).Result.Terms.Single(term => term.Name == "aspirin");
         }
     }

@@ -21,7 +21,8 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
     /// </summary>
     public static bool IsFull { get; } = Environment.GetEnvironmentVariable("FEDACTORS_COVERAGE") == "full";
 
-    public string Keys => $"name = coverage, analysis = regression, family = {Family}, formula = \"{Formula}\"\n{Table}";
+    public string Keys =>
+        $"name = coverage, analysis = regression, family = {Family}, formula = \"{Formula}\"\n{Table}";
 
     /// <summary>Draws data sets with replacement, and fits each with noise at five hospitals.</summary>
     /// <param name="rows">Of each data set.</param>
